@@ -37,7 +37,8 @@ run_case() {
     local round=$1 count=$2 node flags clients=() status=0
     measure_wait_quiet
     for ((node = NODES; node >= 1; node--)); do
-        flags=(--members $NODES --group "g$count-$round" --timeout 30s --size "$size" --seconds "${seconds}s" --warmup 3s --rate $((rate / NODES)))
+        # The others begin when node 1 does, after the last join: so all three measure the same seconds.
+        flags=(--members $((node == 1 ? NODES : NODES + count)) --group "g$count-$round" --timeout 30s --size "$size" --seconds "${seconds}s" --warmup 3s --rate $((rate / NODES)))
         if ((node == 1 && count > 0)); then flags+=(--stalled "$count"); fi
         "$MBR" bench cpg --json --socket "$work/n$node.sock" "${flags[@]}" > "$work/client$node.json" 2> "$work/client$node.err" &
         clients+=($!)

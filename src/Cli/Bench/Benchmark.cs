@@ -92,13 +92,16 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
     private async Task<(IReadOnlyList<DaemonCost> Costs, long? Growth)> MeasureLoadAsync(Task[] listeners, StalledMembers? stalled, CancellationToken cancellationToken)
     {
         using var sending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task[] senders = options.ReceiveOnly ? [] : [.. _clients.Select(client => Task.Run(() => client.LoadAsync(sending.Token, cancellationToken), CancellationToken.None))];
-        Task[] parts = [.. listeners, .. senders];
+        Task[] senders = [];
         try
         {
             var growth = group is null ? Task.FromResult<long?>(null) : DaemonMemory.GrowthAsync(context.Host.Connector.ProcessOf(context.Socket), sending.Token);
+            // Before the load: under it a hundred joins take seconds, and benchmarks beside this one would end before it measures.
             if (stalled is not null)
                 await stalled.JoinAsync(options.Stalled, cancellationToken);
+            if (!options.ReceiveOnly)
+                senders = [.. _clients.Select(client => Task.Run(() => client.LoadAsync(sending.Token, cancellationToken), CancellationToken.None))];
+            Task[] parts = [.. listeners, .. senders];
             var margin = options.WarmUp / 2 < CostMargin ? options.WarmUp / 2 : CostMargin;
             _window.Plan(options.WarmUp, options.Measured);
             await WhileHealthyAsync(_window.BeforeAsync(margin, sending.Token), parts);
