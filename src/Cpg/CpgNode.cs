@@ -118,7 +118,7 @@ public sealed partial class CpgNode
 
         switch (KindOf(payload))
         {
-            case GroupMessageKind.Message: OnGroupMessage(delivery, node, new GroupMessageReader(payload[1..]), effects); break;
+            case GroupMessageKind.Message: OnGroupMessage(delivery, node, payload[1..], effects); break;
             case GroupMessageKind.Join: OnJoin(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.Leave: OnLeave(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.JoinList: Counters.Drop(GroupError.StaleJoinList); break;
@@ -126,8 +126,9 @@ public sealed partial class CpgNode
         }
     }
 
-    private void OnGroupMessage(in Delivery delivery, NodeMembers node, GroupMessageReader reader, ICpgEffects effects)
+    private void OnGroupMessage(in Delivery delivery, NodeMembers node, ReadOnlySpan<byte> body, ICpgEffects effects)
     {
+        var reader = new GroupMessageReader(body);
         var slot = reader.Varint();
         if (reader.HasFailed)
         {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Membership.Links;
 
 namespace Membership.Totem;
@@ -122,33 +123,38 @@ internal readonly ref struct Piece(byte flags, byte service, ushort fragment, ui
 /// <summary>Walks the pieces of a frame body.</summary>
 internal ref struct PieceReader(ReadOnlySpan<byte> body)
 {
-    private PacketReader _reader = new(body);
+    private const byte WholeFlags = Piece.FirstFlag | Piece.LastFlag;
+
+    private ReadOnlySpan<byte> _rest = body;
 
     /// <summary>True when the body does not parse.</summary>
     public bool IsMalformed { get; private set; }
 
+    // Every node does this twice for every message, so the header is read in one go, without a PacketReader.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryNext(out Piece piece)
     {
         piece = default;
-        if (_reader.Rest.IsEmpty) return false;
-        var flags = _reader.Byte();
-        if (flags == Piece.PaddingFlag)
-        {
-            _reader = default;
-            return false;
-        }
-
-        var service = _reader.Byte();
-        var length = _reader.UInt16();
-        var isWhole = (flags & (Piece.FirstFlag | Piece.LastFlag)) == (Piece.FirstFlag | Piece.LastFlag);
-        var fragment = isWhole ? (ushort)0 : _reader.UInt16();
-        var total = !isWhole && (flags & Piece.FirstFlag) != 0 ? _reader.UInt32() : 0;
-        var payload = _reader.Take(length);
-        IsMalformed = _reader.Failed
-            || (flags & ~(Piece.FirstFlag | Piece.LastFlag | Piece.SafeFlag)) != 0
-            || (!isWhole && (fragment == 0) != ((flags & Piece.FirstFlag) != 0));
-        if (IsMalformed) return false;
-        piece = new Piece(flags, service, fragment, total, payload);
+        var rest = _rest;
+        if (rest.IsEmpty || rest[0] == Piece.PaddingFlag) return false;
+        var flags = rest[0];
+        var isFirst = (flags & Piece.FirstFlag) != 0;
+        var isWhole = (flags & WholeFlags) == WholeFlags;
+        var header = isWhole ? 4 : isFirst ? 10 : 6;
+        if (rest.Length < header || (flags & ~(WholeFlags | Piece.SafeFlag)) != 0) return Refuse();
+        var length = BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]);
+        var fragment = isWhole ? (ushort)0 : BinaryPrimitives.ReadUInt16LittleEndian(rest[4..]);
+        if (rest.Length - header < length || (fragment == 0) != isFirst) return Refuse();
+        var total = isFirst && !isWhole ? BinaryPrimitives.ReadUInt32LittleEndian(rest[6..]) : 0;
+        piece = new Piece(flags, rest[1], fragment, total, rest.Slice(header, length));
+        _rest = rest[(header + length)..];
         return true;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool Refuse()
+    {
+        IsMalformed = true;
+        return false;
     }
 }

@@ -6,6 +6,9 @@ namespace Membership.Totem;
 /// <remarks>Memory grows with what has arrived, never with what was announced; at most <c>bytesMax</c>.</remarks>
 internal sealed class MessageReassembly(int bytesMax)
 {
+    /// <summary>So much stays for the next message: growing anew for each would copy it twice.</summary>
+    private const int KeptBytesMax = 128 * 1024;
+
     private byte[] _buffer = [];
     private int _length;
     private uint _total;
@@ -47,11 +50,15 @@ internal sealed class MessageReassembly(int bytesMax)
         return isComplete;
     }
 
-    /// <summary>Forgets a message that will not be completed, and its memory.</summary>
+    /// <summary>Forgets a message that will not be completed, and the memory of a large one.</summary>
     public void Reset()
     {
-        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
-        _buffer = [];
+        if (_buffer.Length > KeptBytesMax)
+        {
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = [];
+        }
+
         _length = 0;
         _total = 0;
         _next = 0;

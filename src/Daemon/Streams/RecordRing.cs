@@ -23,6 +23,9 @@ internal abstract class RecordRing
     /// <summary>Longer payloads are kept beside the ring.</summary>
     public const int InlineBytesMax = 16 * 1024;
 
+    /// <summary>The memory of a payload beside the ring that is no longer than this takes a later one of the same length: a stream of such blocks then causes no collections, which stop the ring.</summary>
+    public const int ReusedBytesMax = 128 * 1024;
+
     // One entry of the index every so many records, to find a position again.
     private const int IndexStride = 64;
 
@@ -129,8 +132,8 @@ internal abstract class RecordRing
         return large?.Position == record.Position;
     }
 
-    /// <summary>True when the payload was what was written there while it was used. One beside the ring never changes.</summary>
-    internal bool IsIntact(long at, RecordPrefix record) => record.IsLarge || IsIntact(at);
+    /// <summary>True when the payload was what was written there while it was used. One above <see cref="ReusedBytesMax"/> never changes.</summary>
+    internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusedBytesMax || IsIntact(at);
 
     /// <summary>True when everything read so far from this offset on is what was written there.</summary>
     private bool IsIntact(long offset)
@@ -212,6 +215,7 @@ internal abstract class RecordRing
     // For the record that was just claimed.
     private int KeepLarge(long at, ReadOnlySpan<byte> payload)
     {
+        byte[]? bytes = null;
         while (_largeFirst < _largeNext)
         {
             ref var slot = ref _large[_largeFirst % _large.Length];
@@ -221,9 +225,12 @@ internal abstract class RecordRing
             _largeBytes -= oldest.Bytes.Length;
             Volatile.Write(ref slot, null);
             _largeFirst++;
+            if (oldest.Bytes.Length == payload.Length && payload.Length <= ReusedBytesMax) bytes = oldest.Bytes;
         }
+        Interlocked.MemoryBarrier();   // readers must see the floor before any byte below it changes
+        payload.CopyTo(bytes ??= GC.AllocateUninitializedArray<byte>(payload.Length));
         var free = (int)(_largeNext % _large.Length);
-        Volatile.Write(ref _large[free], new LargePayload(at, _nextPosition - 1, _largeWritten, payload.ToArray()));
+        Volatile.Write(ref _large[free], new LargePayload(at, _nextPosition - 1, _largeWritten, bytes));
         _largeNext++;
         _largeBytes += payload.Length;
         _largeWritten += payload.Length;

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Views;
 /// <param name="position">Events up to this one are left out.</param>
 internal sealed class DeliveryReader(DeliveryLog log, long offset, long position) : IPacedReader
 {
-    private readonly byte[] _payload = GC.AllocateUninitializedArray<byte>(RecordRing.InlineBytesMax);
+    private byte[] _payload = GC.AllocateUninitializedArray<byte>(RecordRing.InlineBytesMax);
     private long _next = offset;
 
     /// <summary>Position of the last event read, or the one it began after.</summary>
@@ -47,8 +47,9 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
     private bool TryPayload(long at, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
         if (!log.TryPayload(at, record, out payload)) return false;
-        if (record.IsLarge) return true;
-        payload.CopyTo(_payload);   // in the ring it may be overwritten at any moment
+        if (record.Size > RecordRing.ReusedBytesMax) return true;
+        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(RecordRing.ReusedBytesMax);
+        payload.CopyTo(_payload);   // in the log it may be overwritten at any moment
         payload = _payload.AsSpan(0, payload.Length);
         return log.IsIntact(at, record);
     }

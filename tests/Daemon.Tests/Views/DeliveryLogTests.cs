@@ -120,6 +120,25 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
+    public void Blocks_of_one_size_take_the_memory_of_earlier_ones_and_whoever_reads_those_is_not_misled()
+    {
+        const int Block = 64 * 1024;
+        const ulong Kept = DeliveryLog.LargeBytesMax / Block;
+        var log = new DeliveryLog(SmallRing);
+        var reader = log.ReadFromNow();
+        for (ulong counter = 1; counter <= Kept; counter++) Append(log, counter, Block);
+        log.Publish();
+        Assert.Equal(ReadResult.Event, reader.Next(out var first, out var copied));
+        Assert.True(log.TryPayload(0, first.Prefix, out var whereItLies));
+
+        Append(log, Kept + 1, Block);
+
+        Assert.True(whereItLies.SequenceEqual(Payload(Kept + 1, Block)));
+        Assert.False(log.IsIntact(0, first.Prefix));
+        Assert.True(copied.SequenceEqual(Payload(1, Block)));
+    }
+
+    [Fact]
     public async Task Concurrent_readers_never_see_a_torn_event_and_never_skip_one_silently()
     {
         var log = new DeliveryLog(SmallRing);
