@@ -53,7 +53,7 @@ public static class ClientTelemetry
 
     internal static void Queued(long bytes) => Queue.Add(bytes);
 
-    internal static void Delivered(DeliveryLevel level) => DeliveredMessages.Add(1, Delivery(level));
+    internal static void Delivered(DeliveryLevel level, int messages) => DeliveredMessages.Add(messages, Delivery(level));
 
     internal static void Sent(DeliveryLevel level, long since)
     {

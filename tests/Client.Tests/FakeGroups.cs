@@ -22,6 +22,9 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     /// <summary>Whoever joins waits until this is set.</summary>
     public TaskCompletionSource? HoldJoins { get; set; }
 
+    /// <summary>Messages are counted, and nothing else comes of them.</summary>
+    public bool IsSilent { get; set; }
+
     public int JoinsWaiting { get; private set; }
 
     /// <summary>A message with this text gets a receipt that says why not.</summary>
@@ -56,6 +59,16 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     public int MembersOf(string group)
     {
         lock (_gate) return _groups.TryGetValue(group, out var members) ? members.Count : 0;
+    }
+
+    /// <summary>The one session gets this as it is; what has a position counts for its window.</summary>
+    public void Say(GroupEvent said)
+    {
+        lock (_gate)
+        {
+            if (said.Position > 0) _sessions.Single().Queue(said);
+            else _sessions.Single().Write(said);
+        }
     }
 
     /// <summary>Cuts every session off, as for a client that does not read.</summary>
@@ -200,6 +213,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
             return;
         }
         Messages++;
+        if (IsSilent) return;
         _seq++;
         foreach (var (member, handle) in _groups[group])
         {

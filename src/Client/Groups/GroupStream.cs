@@ -59,10 +59,10 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     {
         ThrowIfEnded(group);
         long max = Volatile.Read(ref _messageBytesMax);
-        if (send.Payload.Length > max)
+        if (send.Bytes > max)
         {
             throw new GroupSendException(
-                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.Payload.Length} bytes, the daemon takes {max}. It was not sent.");
+                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.Bytes} bytes, the daemon takes {max}. It was not sent.");
         }
         _outbox.Add(send);
         // A group that ended meanwhile may have done so before the message was there to fail with it.
@@ -99,16 +99,16 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     }
 
     /// <summary>Updates of groups, in the order of the stream; the readers of those in <paramref name="woken"/> are to be woken.</summary>
-    public void Give(List<SessionReader.Arrival> arrivals, int connection, HashSet<ProcessGroup> woken)
+    public void Give(List<(uint Handle, Arrival Arrival)> arrivals, HashSet<ProcessGroup> woken)
     {
         lock (_gate)
         {
             ProcessGroup? group = null;   // mostly that of the update before
-            foreach (var (handle, update, cost) in arrivals)
+            foreach (var (handle, arrival) in arrivals)
             {
                 if (group?.Handle != handle && _groups.TryGetValue(handle, out group)) woken.Add(group);
-                if (group is null) OnRead(cost, connection);   // left meanwhile
-                else group.OnUpdate(update, cost, connection);
+                if (group is null) OnRead(arrival.Cost, arrival.Connection);   // left meanwhile
+                else group.OnUpdate(arrival);
             }
         }
     }

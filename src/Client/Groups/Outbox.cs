@@ -40,11 +40,11 @@ internal sealed class Outbox(MembershipClientOptions options)
                 Accept(send);
                 return;
             }
-            bool isFull = _line.Count >= LineMax || (_line.Count > 0 && _lineBytes + send.Payload.Length > LineBytesMax);
+            bool isFull = _line.Count >= LineMax || (_line.Count > 0 && _lineBytes + send.Bytes > LineBytesMax);
             if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_line.Count} messages ({_lineBytes} bytes) stand in line already. Await what was sent before sending more.");
             send.WaitForRoom();
             send.InLine = _line.AddLast(send);
-            _lineBytes += send.Payload.Length;
+            _lineBytes += send.Bytes;
         }
     }
 
@@ -60,19 +60,24 @@ internal sealed class Outbox(MembershipClientOptions options)
             {
                 _ready.Dequeue();
                 _written.Enqueue(next);
-                bytes += next.Payload.Length;
-                request.Payloads.Add(next.Payload);
+                bytes += next.Bytes;
+                request.Payloads.Add(next.TakePayload());
             }
             return request;
         }
     }
 
-    /// <summary>The oldest written messages were delivered; what is in <paramref name="toTell"/> afterwards does not know it yet. False: there are not so many. Called by one thread at a time, as <see cref="Refuse"/> is.</summary>
-    public bool Confirm(List<GroupReceipt> receipts, List<PendingSend> toTell)
+    /// <summary>The oldest written message and so many that follow it were delivered; what is in <paramref name="toTell"/> afterwards does not know it yet. False: there are not so many. Called by one thread at a time, as <see cref="Refuse"/> is.</summary>
+    public bool Confirm(in GroupReceipt first, uint following, List<PendingSend> toTell)
     {
-        TakeOldest(receipts.Count);
-        for (int number = 0; number < _confirmed.Count; number++) _confirmed[number].Confirm(receipts[number], toTell);
-        bool areExpected = _confirmed.Count == receipts.Count;
+        TakeOldest(1L + following);
+        uint behind = 0;
+        foreach (var send in _confirmed)
+        {
+            send.Confirm(first with { Position = first.Position with { Index = first.Position.Index + behind }, Counter = first.Counter + behind }, toTell);
+            behind++;
+        }
+        bool areExpected = behind > following;
         _confirmed.Clear();
         return areExpected;
     }
@@ -117,28 +122,27 @@ internal sealed class Outbox(MembershipClientOptions options)
             if (send.InLine is { List: not null } place)
             {
                 _line.Remove(place);
-                _lineBytes -= send.Payload.Length;
+                _lineBytes -= send.Bytes;
                 return true;
             }
             if (!_ready.Contains(send)) return false;
             PendingSend[] others = [.. _ready.Where(other => other != send)];
             _ready.Clear();
             foreach (var other in others) _ready.Enqueue(other);
-            _acceptedBytes -= send.Payload.Length;
+            _acceptedBytes -= send.Bytes;
             AdmitFromLine();
             return true;
         }
     }
 
-    private void TakeOldest(int count)
+    private void TakeOldest(long count)
     {
         _confirmed.Clear();
-        if (count == 0) return;
         lock (_gate)
         {
             while (_confirmed.Count < count && _written.TryDequeue(out var send))
             {
-                _acceptedBytes -= send.Payload.Length;
+                _acceptedBytes -= send.Bytes;
                 _confirmed.Add(send);
             }
             AdmitFromLine();
@@ -149,13 +153,13 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         int accepted = _ready.Count + _written.Count;
         ulong limit = Math.Min((ulong)options.GroupOutstandingMax, _windowMessages);
-        return (ulong)accepted < limit && (accepted == 0 || _acceptedBytes + next.Payload.Length <= options.GroupOutstandingBytesMax);
+        return (ulong)accepted < limit && (accepted == 0 || _acceptedBytes + next.Bytes <= options.GroupOutstandingBytesMax);
     }
 
     private void Accept(PendingSend send)
     {
         _ready.Enqueue(send);
-        _acceptedBytes += send.Payload.Length;
+        _acceptedBytes += send.Bytes;
         send.Accept();
     }
 
@@ -164,12 +168,12 @@ internal sealed class Outbox(MembershipClientOptions options)
         while (_line.First is { Value: var next } && HasRoom(next))
         {
             _line.RemoveFirst();
-            _lineBytes -= next.Payload.Length;
+            _lineBytes -= next.Bytes;
             Accept(next);
         }
     }
 
     private static bool Fits(SendToGroup request, long bytes, PendingSend next) =>
         request.Payloads.Count == 0
-        || (next.Handle == request.Handle && next.Level == request.Level && bytes + next.Payload.Length <= MembershipClientOptions.GroupBatchBytes);
+        || (next.Handle == request.Handle && next.Level == request.Level && bytes + next.Bytes <= MembershipClientOptions.GroupBatchBytes);
 }

@@ -46,16 +46,18 @@ internal sealed class SessionDecoder
     private Member _sender;
     private byte[] _senderBytes = [];
 
-    /// <summary>A message with a copy of its payload, and the handle of its group.</summary>
-    public (uint Handle, GroupUpdate.Message Message) Message(in SessionEvent happened)
+    /// <summary>A message with a copy of its payload, the handle of its group, and the messages that follow it.</summary>
+    public GroupUpdate.Message Message(in SessionEvent happened, out uint handle, out FollowingMessages following)
     {
-        uint handle = 0, index = 0;
+        handle = 0;
+        uint index = 0;
+        int count = 0, begin = 0, end = 0;   // of those that follow
         ulong counter = 0, seq = 0, view = 0;
         var level = DeliveryLevel.Unspecified;
         var sender = default(Member);
         ReadOnlySpan<byte> payload = default;
         var fields = new WireReader(happened.Body);
-        while (fields.Next())
+        for (int at = 0; fields.Next(); at = happened.Body.Length - fields.Left)
         {
             switch (fields.Field)
             {
@@ -68,19 +70,22 @@ internal sealed class SessionDecoder
                 case GroupMessage.SeqFieldNumber: seq = fields.Number; break;
                 case GroupMessage.IndexFieldNumber: index = (uint)fields.Number; break;
                 case GroupMessage.ViewNumberFieldNumber: view = fields.Number; break;
+                case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, happened.Body.Length - fields.Left); break;
             }
         }
-        var message = new GroupUpdate.Message(sender, payload.ToArray(), new OrderPosition(_messageRing, seq, index), level, counter, view, happened.Time)
+        var message = new GroupUpdate.Message(sender, Payloads.Copy(payload), new OrderPosition(_messageRing, seq, index), level, counter, view, happened.Time)
         {
             StreamPosition = happened.Position,
             Size = (uint)payload.Length,
         };
-        return (handle, message);
+        following = count == 0 ? default : new FollowingMessages(message, happened.Body[begin..end].ToArray(), count);
+        return message;
     }
 
-    /// <summary>The receipt of a delivered message; null: this one tells of a failure.</summary>
-    public GroupReceipt? Receipt(ReadOnlySpan<byte> receipt)
+    /// <summary>The receipt of a delivered message, and for how many more it stands; null: this one tells of a failure.</summary>
+    public GroupReceipt? Receipt(ReadOnlySpan<byte> receipt, out uint following)
     {
+        following = 0;
         ulong counter = 0, seq = 0;
         uint index = 0;
         long time = 0;
@@ -94,6 +99,7 @@ internal sealed class SessionDecoder
                 case V1.Receipt.SeqFieldNumber: seq = fields.Number; break;
                 case V1.Receipt.IndexFieldNumber: index = (uint)fields.Number; break;
                 case V1.Receipt.TNsFieldNumber: time = (long)fields.Number; break;
+                case V1.Receipt.FollowingFieldNumber: following = (uint)fields.Number; break;
                 case V1.Receipt.FailureFieldNumber: return null;
             }
         }

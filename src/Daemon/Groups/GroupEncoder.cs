@@ -16,6 +16,12 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     private const int InitialBytes = 4096;     // most sessions are quiet
     private const int HashBytes = 8;
 
+    /// <summary>Payload bytes of a run: a client may keep them in one piece, and with one message the memory of all. Longer messages gain little by it.</summary>
+    private const int RunBytesMax = 2048;
+
+    /// <summary>Tag and length before each payload that follows.</summary>
+    private const int FollowingBytesMax = 3;
+
     private readonly List<byte[]> _hashes = [];
     private int _era;
     private byte[] _ring = [];
@@ -24,6 +30,9 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
 
     /// <summary>Bytes of events (not of receipts or answers) in the response: what the client's window is measured by.</summary>
     public int EventBytes { get; private set; }
+
+    /// <summary>The client reads runs (OpenSession.runs in group.proto): what small messages have in common is then said once. Set before the first message is sent or joined for.</summary>
+    public bool WritesRuns { get; set; }
 
     /// <summary>Says in a response of a watch which boot of the daemon speaks; no event.</summary>
     public void Boot(ulong boot) => Boot(Proto.WatchGroupResponse.BootFieldNumber, boot);
@@ -50,7 +59,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     public bool TryAdd(GroupReader reader, in GroupRecord record, long offset, Subscription subscription)
     {
         var isAdded = log.TryPayload(offset, record.Prefix, out var payload)
-            && (record.IsMessage ? TryMessage(record, offset, subscription, payload) : TryMembership(record, offset, subscription, payload));
+            && (record.IsMessage ? TryMessage(reader, record, offset, subscription, payload) : TryMembership(record, offset, subscription, payload));
         if (!isAdded) reader.Overtaken(offset);
         return isAdded;
     }
@@ -68,7 +77,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
                 CountEvent();
                 begun = (Open(Proto.GroupResponse.EventsFieldNumber, 0), Open(Proto.GroupEvent.ReceiptsFieldNumber, 0));
             }
-            Receipt(Proto.SendReceipts.ReceiptsFieldNumber, outcome);
+            Receipt(Proto.SendReceipts.ReceiptsFieldNumber, outcome, WritesRuns ? window.TakeFollowing(outcome) : 0);
         }
         window.Release();
         if (begun is not var (happened, receipts)) return false;
@@ -86,7 +95,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         Message(Proto.GroupResponse.EventsFieldNumber, happened, size);
     }
 
-    private bool TryMessage(in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
+    private bool TryMessage(GroupReader reader, in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
     {
         if (log.EraOf(record.Era) is not { } era) return false;
         var tellRing = record.Era != _era && !era.RingText.AsSpan().SequenceEqual(_ring);
@@ -107,10 +116,31 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         Number(Proto.GroupMessage.IndexFieldNumber, (uint)record.Index);
         Number(Proto.GroupMessage.SizeFieldNumber, (uint)size);
         Number(Proto.GroupMessage.ViewNumberFieldNumber, era.ViewNumber);
+        if (WritesRuns && size < RunBytesMax / 2) AddFollowing(reader, record);
         Close(message);
         EventBytes += Close(happened);
         (_era, _ring) = (record.Era, era.RingText);
         return true;
+    }
+
+    // What turns out to be overwritten is left to the reader, which finds that out for itself.
+    private void AddFollowing(GroupReader reader, in GroupRecord first)
+    {
+        var room = RunBytesMax - first.Prefix.Size;
+        for (var count = 1; reader.Follows(first, count, out var next, out var offset); count++)
+        {
+            room -= FollowingBytesMax + next.Size;
+            if (room < 0 || !log.TryPayload(offset, next, out var payload)) return;
+            Ensure(next.Size + HeaderBytesMax);
+            var before = Length;
+            Bytes(Proto.GroupMessage.FollowingFieldNumber, payload);
+            if (!log.IsIntact(offset, next))
+            {
+                TakeBackFields(before);
+                return;
+            }
+            reader.Take(next, offset);
+        }
     }
 
     // What the log holds are the fields behind handle and group already.

@@ -97,6 +97,20 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
         return found;
     }
 
+    /// <summary>Looks at the next record without taking it. True: it is a message of the same member that stands so many places behind the one just found, in the same frame.</summary>
+    public bool Follows(in GroupRecord first, int places, out RecordPrefix prefix, out long offset)
+    {
+        var next = _next;
+        var found = log.Read(ref next, _limit, out GroupRecord record, out offset);
+        prefix = record.Prefix;
+        // A frame has one sending node and is delivered at one time, and counters rise with its pieces.
+        return found == ReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + places && record.Index == first.Index + places
+            && record.Seq == first.Seq && record.Era == first.Era && record.Group == first.Group && record.Session == first.Session && record.Level == first.Level;
+    }
+
+    /// <summary>Takes the message that <see cref="Follows"/> has found.</summary>
+    public void Take(in RecordPrefix record, long offset) => (_next, Position) = (offset + record.RecordBytes, record.Position);
+
     /// <summary>This session, where <see cref="Subscription.WithoutOwn"/> is to mean something.</summary>
     public uint OwnSession { get; init; }
 

@@ -81,6 +81,7 @@ internal sealed partial class GroupSession
         // All ones: the stream's own flow control is enough for the client.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
         else if (request.Open.WindowBytes != 0) Volatile.Write(ref _windowBytes, request.Open.WindowBytes);
+        _encoder.WritesRuns = request.Open.Runs;
         if (request.Open.Lane) _offer = _services.Lanes?.Offer(_client);
         await TellAsync(
             new Proto.GroupEvent
@@ -178,7 +179,10 @@ internal sealed partial class GroupSession
                 else
                 {
                     await _window.WaitForRoomAsync(_services.Host, tag, payload.Length, cancellationToken);
-                    if (!_services.Host.TryQueue(payload, send.Level, slot, send.HandOver(_window), tag)) await SubmitAsync(send, payload, slot, tag, cancellationToken);
+                    var following = send.TakeFollowing(_window.Room, out var count);
+                    _window.Take(count, following.Length, send.WithoutReceipts);
+                    var submission = new Submission(payload, send.Level, slot, send.HandOver(_window), tag, following);
+                    if (!_services.Host.TryQueue(submission)) await SubmitAsync(send, submission, 1 + count, cancellationToken);
                 }
             }
         }
@@ -189,16 +193,16 @@ internal sealed partial class GroupSession
         if (slot == 0) await RefuseAsync(send.Handle, GroupRefusal.Word(GroupStatus.NotJoined), GroupRefusal.Sentence(GroupStatus.NotJoined), cancellationToken);
     }
 
-    private async ValueTask SubmitAsync(SendBatch send, ReadOnlyMemory<byte> payload, uint slot, ulong tag, CancellationToken cancellationToken)
+    private async ValueTask SubmitAsync(SendBatch send, Submission submission, int messages, CancellationToken cancellationToken)
     {
         try
         {
-            await _services.Host.SubmitAsync(payload, send.Level, slot, send, tag, cancellationToken);
+            await _services.Host.SubmitAsync(submission, cancellationToken);
         }
         catch (Exception stopped) when (stopped is RingStoppedException or OperationCanceledException)
         {
             send.TakeBack();
-            _window.Refuse(tag, ReceiptTable.NotSent, _services.Now);
+            for (var message = 0U; message < messages; message++) _window.Refuse(submission.Tag + message, ReceiptTable.NotSent, _services.Now);
             throw;
         }
     }

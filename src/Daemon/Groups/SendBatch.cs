@@ -16,6 +16,9 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
     /// <summary>Larger blocks are left to the garbage collector: kept, they would stay the daemon's memory.</summary>
     public const int RentedBytesMax = 1024 * 1024;
 
+    /// <summary>So many messages and bytes may follow one in its place of the ring thread's queue: others still find their turn there soon.</summary>
+    private const int FollowingMax = 31, FollowingBytesMax = 4096;
+
     private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // length-delimited
 
     private readonly byte[] _block;
@@ -69,7 +72,20 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return false;
     }
 
-    /// <summary>One more payload is about to be handed over, whose answer this window gets.</summary>
+    /// <summary>The small payloads that come next, at most so many, as <see cref="Submission.Following"/> has them.</summary>
+    public ReadOnlyMemory<byte> TakeFollowing(int max, out int count)
+    {
+        var start = _at;
+        var fields = new WireReader(_block.AsSpan(start, _length - start));
+        for (count = 0; count < Math.Min(max, FollowingMax) && fields.Next(); count++)
+        {
+            if (fields.Field != Proto.SendToGroup.PayloadsFieldNumber || _length - fields.Left - start > FollowingBytesMax) break;
+            _at = _length - fields.Left;
+        }
+        return _block.AsMemory(start, _at - start);
+    }
+
+    /// <summary>One more submission is about to be handed over, whose answers this window gets.</summary>
     public ISubmitSink HandOver(ReceiptWindow window)
     {
         _window = window;
@@ -77,14 +93,14 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return this;
     }
 
-    /// <summary>The payload was not taken after all: no answer will come.</summary>
+    /// <summary>The submission was not taken after all: no answer will come.</summary>
     public void TakeBack() => Release();
 
     /// <inheritdoc/>
-    public void Submitted(ulong tag, SendResult result)
+    public void Submitted(ulong tag, SendResult result, bool isLast)
     {
-        _window!.Submitted(tag, result);   // set before anything was handed over
-        Release();
+        _window!.Submitted(tag, result, isLast);   // set before anything was handed over
+        if (isLast) Release();
     }
 
     /// <summary>No further payload will be taken out.</summary>

@@ -59,9 +59,9 @@ internal interface IRingObserver : INodeObserver
 /// <summary>Learns on the ring thread what became of one submit. One object serves many submits; the tag tells them apart.</summary>
 internal interface ISubmitSink
 {
-    /// <summary>The node's answer; after it the payload's memory belongs to the caller again. Never <see cref="GroupStatus.QueueFull"/>: the host waits instead.
+    /// <summary>The node's answer; after the last one of a <see cref="Submission"/> its memory belongs to the caller again. Never <see cref="GroupStatus.QueueFull"/>: the host waits instead.
     /// Messages of the raw ring are answered with the same words.</summary>
-    void Submitted(ulong tag, SendResult result);
+    void Submitted(ulong tag, SendResult result, bool isLast);
 }
 
 /// <summary>Things about sockets worth a line in the log.</summary>

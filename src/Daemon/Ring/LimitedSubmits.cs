@@ -18,7 +18,7 @@ internal sealed class LimitedSubmits : Channel<Submission>
         public override bool TryRead(out Submission item)
         {
             if (!places.TryRead(out item)) return false;
-            bytes.GiveBack(item.Payload.Length);
+            bytes.GiveBack(item.Bytes);
             return true;
         }
 
@@ -29,22 +29,22 @@ internal sealed class LimitedSubmits : Channel<Submission>
     {
         public override bool TryWrite(Submission item)
         {
-            if (!bytes.TryTake(item.Payload.Length)) return false;
+            if (!bytes.TryTake(item.Bytes)) return false;
             if (places.TryWrite(item)) return true;
-            bytes.GiveBack(item.Payload.Length);
+            bytes.GiveBack(item.Bytes);
             return false;
         }
 
         public override async ValueTask WriteAsync(Submission item, CancellationToken cancellationToken = default)
         {
-            await bytes.TakeAsync(item.Payload.Length, cancellationToken);
+            await bytes.TakeAsync(item.Bytes, cancellationToken);
             try
             {
                 await places.WriteAsync(item, cancellationToken);
             }
             catch (Exception unwritten) when (unwritten is ChannelClosedException or OperationCanceledException)
             {
-                bytes.GiveBack(item.Payload.Length);
+                bytes.GiveBack(item.Bytes);
                 throw;
             }
         }

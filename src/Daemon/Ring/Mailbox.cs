@@ -1,20 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
-using Membership.Cpg;
 using Membership.Quorum;
 using Membership.Replication;
-using Membership.Totem;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.Ring;
-
-/// <summary>A message on its way to the ring thread.</summary>
-/// <param name="Payload">Unchanged until the sink is called.</param>
-/// <param name="Level">Guarantee asked for.</param>
-/// <param name="Slot">0: the raw ring; otherwise the membership whose group it is for.</param>
-/// <param name="Sink">Learns the answer.</param>
-/// <param name="Tag">Tells the sink which message.</param>
-internal readonly record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitSink Sink, ulong Tag);
 
 /// <summary>Something other than a message for the ring thread to do.</summary>
 internal abstract class RingCommand
@@ -191,7 +181,7 @@ internal sealed unsafe class Mailbox
     {
         Submits.Writer.TryComplete();
         Commands.Writer.TryComplete();
-        while (Submits.Reader.TryRead(out var submission)) submission.Sink.Submitted(submission.Tag, new SendResult(GroupStatus.NotRunning, 0));
+        while (Submits.Reader.TryRead(out var submission)) submission.Refuse();
         while (Commands.Reader.TryRead(out var command)) command.Abandon(reason);
     }
 

@@ -87,26 +87,23 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Lays a message down for the ring thread without waking it, so that a batch costs one wake-up; false when the queue is full or the thread has ended. The memory must stay unchanged until the sink is called.</summary>
     /// <remarks><see cref="WakeForSubmits"/> must follow, and before anything that waits for one of the messages.</remarks>
-    public bool TryQueue(ReadOnlyMemory<byte> payload, DeliveryLevel level, uint slot, ISubmitSink sink, ulong tag) =>
-        _mailbox.Submits.Writer.TryWrite(new Submission(payload, level, slot, sink, tag));
+    public bool TryQueue(in Submission submission) => _mailbox.Submits.Writer.TryWrite(submission);
 
     /// <summary>Wakes the ring thread for what was queued.</summary>
     public void WakeForSubmits() => _mailbox.WakeForSubmit();
 
     /// <summary>Hands a message to the ring thread; false when the queue is full or the thread has ended. The memory must stay unchanged until the sink is called.</summary>
-    public bool TrySubmit(ReadOnlyMemory<byte> payload, DeliveryLevel level, uint slot, ISubmitSink sink, ulong tag)
+    public bool TrySubmit(in Submission submission)
     {
-        if (!TryQueue(payload, level, slot, sink, tag)) return false;
+        if (!TryQueue(submission)) return false;
         WakeForSubmits();
         return true;
     }
 
     /// <summary>Hands a message to the ring thread, waiting for room. Cancelling stops the waiting; the message was then not handed over.</summary>
     /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
-    public ValueTask SubmitAsync(ReadOnlyMemory<byte> payload, DeliveryLevel level, uint slot, ISubmitSink sink, ulong tag, CancellationToken cancellationToken) =>
-        TrySubmit(payload, level, slot, sink, tag)
-            ? ValueTask.CompletedTask
-            : WaitAndSubmitAsync(new Submission(payload, level, slot, sink, tag), cancellationToken);
+    public ValueTask SubmitAsync(in Submission submission, CancellationToken cancellationToken) =>
+        TrySubmit(submission) ? ValueTask.CompletedTask : WaitAndSubmitAsync(submission, cancellationToken);
 
     /// <summary>Payload bytes laid down that the ring thread has not taken yet; see <see cref="Mailbox.SubmitBytesMax"/>.</summary>
     public long QueuedBytes => _mailbox.SubmitBytes;

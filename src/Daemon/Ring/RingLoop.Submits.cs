@@ -7,7 +7,7 @@ namespace Membership.Daemon.Ring;
 /// <content>Messages of clients on their way into the node.</content>
 internal sealed partial class RingLoop
 {
-    /// <summary>Feeds messages, at most a bounded number and size a turn. Where the node's queue is full the message is held and those behind it wait in their channel.</summary>
+    /// <summary>Feeds messages, at most a bounded number and size a turn. Where the turn is over or the node's queue is full the rest of a submission is held, and those behind it wait in their channel.</summary>
     private void TakeSubmits()
     {
         BeginInput();
@@ -15,15 +15,15 @@ internal sealed partial class RingLoop
         var bytes = 0;
         while (submits < _options.SubmitsPerTurn && bytes < _options.SubmitBytesPerTurn && (_isHolding || _mailbox.Submits.Reader.TryRead(out _held)))
         {
+            _isHolding = true;
             var result = Submit(_held);
-            _isHolding = result.Status is GroupStatus.QueueFull;
-            if (_isHolding) break;
+            if (result.Status is GroupStatus.QueueFull) break;
             if (result.Status is GroupStatus.Accepted) Observer.Accepted(result.Counter);
             submits++;
             bytes += _held.Payload.Length;
             _hasReported = true;
-            _held.Sink.Submitted(_held.Tag, result);
-            _held = default;
+            _isHolding = _held.Answer(result);
+            if (!_isHolding) _held = default;
         }
 
         if (submits > 0)

@@ -50,6 +50,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
     private long _taken;
     private long _queuedBytes;   // reading task: handed over since it last knew that nothing waits
     private long _answers;
+    private long _answering;   // ring thread: answers of the submission at hand, counted with its last one
     private long _drained;
     private long _taking;   // writing task: what it has taken out, published by Release
     private bool _complete;
@@ -58,7 +59,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
     public BatchSignal Filled => filled;
 
     /// <summary>True while <see cref="TakeAsync"/> would wait. Reading task only.</summary>
-    public bool IsFull => _taken - Volatile.Read(ref _drained) >= Capacity;
+    public bool IsFull => Room <= 0;
+
+    /// <summary>Places that can be taken without waiting. Reading task only.</summary>
+    public int Room => Capacity - (int)(_taken - Volatile.Read(ref _drained));
 
     /// <summary>True once every place has been emptied and none will follow.</summary>
     public bool HasEnded => Volatile.Read(ref _complete) && Volatile.Read(ref _drained) == Volatile.Read(ref _taken);
@@ -74,12 +78,21 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
             if (!IsFull) break;
             await armed.WaitAsync(cancellationToken);
         }
-        var place = (ulong)_taken;
-        ref var block = ref _blocks[BlockOf(place)];
-        if (block is null) Volatile.Write(ref block, Interlocked.Exchange(ref _spare, null) ?? new Place[BlockPlaces]);
-        block[place % BlockPlaces].IsSilent = isSilent;
-        Volatile.Write(ref _taken, _taken + 1);
-        return place;
+        Take(1, bytes: 0, isSilent);
+        return (ulong)_taken - 1;
+    }
+
+    /// <summary>Takes places that there is <see cref="Room"/> for, for small messages that are handed over with the one before. Reading task only.</summary>
+    public void Take(int places, int bytes, bool isSilent)
+    {
+        for (var place = (ulong)_taken; place < (ulong)(_taken + places); place++)
+        {
+            ref var block = ref _blocks[BlockOf(place)];
+            if (block is null) Volatile.Write(ref block, Interlocked.Exchange(ref _spare, null) ?? new Place[BlockPlaces]);
+            if (isSilent) block[place % BlockPlaces].IsSilent = true;
+        }
+        _queuedBytes += bytes;
+        Volatile.Write(ref _taken, _taken + places);
     }
 
     /// <summary>No further place will be taken. Reading task only.</summary>
@@ -136,10 +149,15 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
     }
 
     /// <inheritdoc/>
-    public void Submitted(ulong tag, SendResult result)
+    public void Submitted(ulong tag, SendResult result, bool isLast = true)
     {
-        Interlocked.Increment(ref _answers);
-        _answered.Raise();
+        _answering++;
+        if (isLast)
+        {
+            Interlocked.Add(ref _answers, _answering);
+            _answering = 0;
+            _answered.Raise();
+        }
         if (result.Status == GroupStatus.Accepted)
         {
             table.Expect(result.Counter, this, tag);
@@ -182,10 +200,23 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         outcome = state == Delivered
             ? new Outcome(place.Counter, null, place.Ring, place.Seq, place.Index, place.Time, place.IsSilent)
             : new Outcome(place.Counter, place.Failure, RingId.None, 0, 0, place.Time, place.IsSilent);
-        place = default;
-        _taking++;
-        if (_taking % BlockPlaces == 0) GiveBack((ulong)_taking - 1);
+        Empty(ref place);
         return true;
+    }
+
+    /// <summary>Takes out the messages that were delivered directly behind the one just taken, in the same frame, and returns how many they are. Writing task only.</summary>
+    public int TakeFollowing(in Outcome first)
+    {
+        var count = 0;
+        for (var taken = Volatile.Read(ref _taken); _taking < taken && first.Failure is null; count++)
+        {
+            ref var place = ref PlaceOf((ulong)_taking);
+            // Counters rise with the pieces of a frame, and a frame is delivered at one time.
+            var follows = Volatile.Read(ref place.State) == Delivered && !place.IsSilent && place.Index == first.Index + count + 1 && place.Seq == first.Seq && place.Ring == first.Ring;
+            if (!follows) break;
+            Empty(ref place);
+        }
+        return count;
     }
 
     /// <summary>What was taken out makes room for new messages. Writing task only.</summary>
@@ -214,9 +245,11 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
 
     private ref Place PlaceOf(ulong tag) => ref Volatile.Read(ref _blocks[BlockOf(tag)])![tag % BlockPlaces];   // taken, so its block is there
 
-    private void GiveBack(ulong tag)
+    private void Empty(ref Place place)
     {
-        var block = Interlocked.Exchange(ref _blocks[BlockOf(tag)], null);
+        place = default;
+        if (++_taking % BlockPlaces != 0) return;
+        var block = Interlocked.Exchange(ref _blocks[BlockOf((ulong)_taking - 1)], null);
         Volatile.Write(ref _spare, block);
     }
 
@@ -262,6 +295,7 @@ internal sealed class ReceiptTable
     private readonly Dictionary<ulong, (Delivery Delivery, long Time)> _early = [];
     private readonly HashSet<ReceiptWindow> _touched = [];
     private Entry[] _entries = new Entry[InitialEntries];
+    private ReceiptWindow? _lastTouched;   // messages of one stream mostly follow each other
     private ulong _lastExpected;
 
     /// <param name="messageBytesMax">For the answer to a message that is too large.</param>
@@ -287,20 +321,20 @@ internal sealed class ReceiptTable
     public void Expect(ulong counter, ReceiptWindow window, ulong tag)
     {
         _lastExpected = Math.Max(_lastExpected, counter);
-        if (_early.Remove(counter, out var early))
+        if (_early.Count > 0 && _early.Remove(counter, out var early))
         {
             window.Deliver(tag, early.Delivery, early.Time);
             Touch(window);
             return;
         }
-        while (_entries[counter % (ulong)_entries.Length].Window is not null) Grow();
-        _entries[counter % (ulong)_entries.Length] = new Entry(window, counter, tag);
+        while (EntryOf(counter).Window is not null) Grow();
+        EntryOf(counter) = new Entry(window, counter, tag);
     }
 
     /// <summary>A message of this node was delivered here.</summary>
     public void Delivered(in Delivery delivery, long time)
     {
-        ref var entry = ref _entries[delivery.Counter % (ulong)_entries.Length];
+        ref var entry = ref EntryOf(delivery.Counter);
         if (entry.Window is not null && entry.Counter == delivery.Counter)
         {
             entry.Window.Deliver(entry.Tag, delivery, time);
@@ -318,7 +352,7 @@ internal sealed class ReceiptTable
 
     private void Fail(ulong counter, string why, long time)
     {
-        ref var entry = ref _entries[counter % (ulong)_entries.Length];
+        ref var entry = ref EntryOf(counter);
         if (entry.Window is null || entry.Counter != counter) return;
         entry.Window.Fail(entry.Tag, counter, why, time);
         Touch(entry.Window);
@@ -326,7 +360,10 @@ internal sealed class ReceiptTable
     }
 
     /// <summary>A stream has something to read.</summary>
-    public void Touch(ReceiptWindow window) => _touched.Add(window);
+    public void Touch(ReceiptWindow window)
+    {
+        if (window != _lastTouched) _touched.Add(_lastTouched = window);
+    }
 
     /// <summary>Wakes the streams that have something to read.</summary>
     /// <param name="wakes">Who wakes them; null: this call.</param>
@@ -339,6 +376,7 @@ internal sealed class ReceiptTable
             else wakes.Raise(window.Filled);
         }
         _touched.Clear();
+        _lastTouched = null;
         _early.Clear();   // whoever submitted has been told by now
     }
 
@@ -358,14 +396,16 @@ internal sealed class ReceiptTable
         BatchEnd();
     }
 
+    // Their number is a power of two.
+    private ref Entry EntryOf(ulong counter) => ref _entries[counter & (ulong)(_entries.Length - 1)];
+
     private void Grow()
     {
-        var larger = new Entry[_entries.Length * 2];
-        foreach (var entry in _entries)
+        (var smaller, _entries) = (_entries, new Entry[_entries.Length * 2]);
+        foreach (var entry in smaller)
         {
-            if (entry.Window is not null) larger[entry.Counter % (ulong)larger.Length] = entry;
+            if (entry.Window is not null) EntryOf(entry.Counter) = entry;
         }
-        _entries = larger;
     }
 
     private readonly record struct Entry(ReceiptWindow? Window, ulong Counter, ulong Tag);

@@ -77,6 +77,9 @@ internal abstract class ResponseEncoder
         _events--;
     }
 
+    /// <summary>Takes back what was written since the response had this length.</summary>
+    protected void TakeBackFields(int length) => Length = length;
+
     /// <summary>Room for so many bytes more.</summary>
     protected void Ensure(int more)
     {
@@ -99,8 +102,8 @@ internal abstract class ResponseEncoder
         message.WriteTo(Take(size));
     }
 
-    /// <summary>What became of a message, as a field of its own.</summary>
-    protected void Receipt(int field, in Outcome outcome)
+    /// <summary>What became of a message and of so many that follow it, as a field of its own.</summary>
+    protected void Receipt(int field, in Outcome outcome, int following = 0)
     {
         var isDelivered = outcome.Failure is null;
         if (isDelivered && outcome.Ring != _ring) (_ring, _ringText) = (outcome.Ring, Encoding.ASCII.GetBytes(outcome.Ring.ToString()));
@@ -114,6 +117,7 @@ internal abstract class ResponseEncoder
         if (!isDelivered) Bytes(Proto.Receipt.FailureFieldNumber, failure);
         Number(Proto.Receipt.TNsFieldNumber, (ulong)outcome.Time);
         if (outcome.IsInDoubt) Number(Proto.Receipt.InDoubtFieldNumber, 1);
+        Number(Proto.Receipt.FollowingFieldNumber, (uint)following);
         Close(receipt);
     }
 

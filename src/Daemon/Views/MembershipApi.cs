@@ -173,7 +173,7 @@ internal sealed class MembershipApi(
                 else
                 {
                     await window.WaitForRoomAsync(host, tag, payload.Length, cancellationToken);
-                    if (!host.TryQueue(payload.Memory, level, slot: 0, window, tag)) await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
+                    if (!host.TryQueue(new Submission(payload.Memory, level, Slot: 0, window, tag))) await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
                 }
             }
         }
@@ -187,7 +187,7 @@ internal sealed class MembershipApi(
     {
         try
         {
-            await host.SubmitAsync(payload, level, slot: 0, window, tag, cancellationToken);
+            await host.SubmitAsync(new Submission(payload, level, Slot: 0, window, tag), cancellationToken);
         }
         catch (RingStoppedException stopped)
         {

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Membership.Cpg;
 using Membership.Daemon.Base;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Tests;
 using Membership.Totem;
@@ -31,6 +32,38 @@ public sealed class SendBatchTests
             Assert.Equal(send.Level == Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed, read.Level);
             Assert.Equal(send.Payloads.Select(payload => payload.ToByteArray()), Payloads(read));
         }
+    }
+
+    [Fact]
+    public void Small_payloads_that_are_handed_over_together_come_out_one_by_one_and_each_is_answered()
+    {
+        var random = new Random(5);
+        var together = 0;
+        for (var run = 0; run < 200; run++)
+        {
+            // Fields behind the payloads too: they must not be taken for one.
+            var send = new Proto.SendToGroup { Handle = 1, Level = Proto.DeliveryLevel.Safe, WithoutReceipts = true };
+            for (var count = random.Next(100); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(Bytes(random, random.Next(8) == 0 ? random.Next(5000) : random.Next(3) * 40)));
+            using var batch = SendBatch.Of(send);
+            var answers = new Answers();
+            List<byte[]> payloads = [];
+            while (batch.TryNext(out var first))
+            {
+                var room = random.Next(50);
+                var submission = new Submission(first, batch.Level, 1, answers, (ulong)payloads.Count, batch.TakeFollowing(room, out var following));
+                var end = payloads.Count + 1 + following;
+                do payloads.Add(submission.Payload.ToArray());
+                while (submission.Answer(default));
+
+                Assert.InRange(following, 0, room);
+                Assert.Equal([.. Enumerable.Repeat(false, following), true], answers.Given[(end - 1 - following)..].Select(static answer => answer.IsLast));
+                together += following;
+            }
+
+            Assert.Equal(send.Payloads.Select(static payload => payload.ToByteArray()), payloads);
+            Assert.Equal(Enumerable.Range(0, payloads.Count), answers.Given.Select(static answer => (int)answer.Tag));
+        }
+        Assert.InRange(together, 5000, int.MaxValue);
     }
 
     [Fact]
@@ -86,6 +119,7 @@ public sealed class SendBatchTests
     {
         var window = new ReceiptWindow(new ReceiptTable(1024), new BatchSignal());
         var tag = await window.TakeAsync(CancellationToken.None);   // there is room: goes on on this thread
+        window.Take(1, bytes: 0, isSilent: false);
         var request = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) } } };
         var send = SessionRequest.Read(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // a send
         Assert.True(send.TryNext(out var first));
@@ -97,7 +131,9 @@ public sealed class SendBatchTests
         Assert.True(MemoryMarshal.TryGetArray(first, out var block));
 
         Assert.DoesNotContain(block.Array, Rentable(block.Array!.Length));
-        sink.Submitted(tag, new SendResult(GroupStatus.NotRunning, 0));
+        sink.Submitted(tag, new SendResult(GroupStatus.NotRunning, 0), isLast: false);
+        Assert.DoesNotContain(block.Array, Rentable(block.Array.Length));
+        sink.Submitted(tag + 1, new SendResult(GroupStatus.NotRunning, 0), isLast: true);
 
         Assert.Contains(block.Array, Rentable(block.Array.Length));
     }
@@ -151,5 +187,12 @@ public sealed class SendBatchTests
         List<byte[]> rented = [.. Enumerable.Range(0, 64).Select(_ => ArrayPool<byte>.Shared.Rent(length))];
         rented.ForEach(block => ArrayPool<byte>.Shared.Return(block));
         return rented;
+    }
+
+    private sealed class Answers : ISubmitSink
+    {
+        public List<(ulong Tag, bool IsLast)> Given { get; } = [];
+
+        public void Submitted(ulong tag, SendResult result, bool isLast) => Given.Add((tag, isLast));
     }
 }

@@ -22,11 +22,11 @@ internal sealed class TestSession : IAsyncDisposable
     /// <summary>Gives credit for every event taken.</summary>
     public bool GivesCredit { get; init; } = true;
 
-    public static async Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesLane = false)
+    public static async Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesLane = false, bool readsRuns = false)
     {
         channel ??= daemon.Connect();
         var session = new TestSession(channel, daemon.Client(channel).Session()) { GivesCredit = givesCredit };
-        await session.AskAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesLane } });
+        await session.AskAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesLane, Runs = readsRuns } });
         session.Opened = (await session.NextAsync()).Opened;
         session.Self = session.Opened.Self;
         Assert.Equal(usesLane, !session.Opened.Lane.IsEmpty);

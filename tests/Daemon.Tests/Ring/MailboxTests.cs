@@ -92,7 +92,7 @@ public sealed class MailboxTests
     {
         var mailbox = new Mailbox(64);
         var sink = new LastAnswer();
-        mailbox.Submits.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 5));
+        mailbox.Submits.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, Following: new byte[] { 0x12, 0, 0x12, 1, 7 }));
 
         mailbox.Close(new RingStoppedException("over"));
 
@@ -179,6 +179,6 @@ public sealed class MailboxTests
     {
         public (ulong, GroupStatus) Answer { get; private set; }
 
-        public void Submitted(ulong tag, SendResult result) => Answer = (tag, result.Status);
+        public void Submitted(ulong tag, SendResult result, bool isLast) => Answer = (tag, result.Status);
     }
 }

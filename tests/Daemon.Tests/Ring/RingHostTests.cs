@@ -58,10 +58,10 @@ public sealed class RingHostTests(ITestOutputHelper output)
         Assert.Equal(0, exit.Code);
         Assert.Equal(1, cluster.All[0].Observer.LeftCount);
         await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the one left");
-        Assert.False(cluster.All[0].Host.TrySubmit(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0));
+        Assert.False(cluster.All[0].Host.TrySubmit(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0)));
         await Assert.ThrowsAsync<RingStoppedException>(() => cluster.All[0].Host.QueryAsync(view => view.Now, CancellationToken.None));
         await Assert.ThrowsAsync<RingStoppedException>(() =>
-            cluster.All[0].Host.SubmitAsync(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0, CancellationToken.None).AsTask());
+            cluster.All[0].Host.SubmitAsync(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0), CancellationToken.None).AsTask());
     }
 
     [Fact]
@@ -378,7 +378,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
             {
                 var payload = new byte[64];
                 BitConverter.TryWriteBytes(payload, i);
-                await Host.SubmitAsync(payload, DeliveryLevel.Agreed, 0, Sink, (ulong)i, CancellationToken.None);
+                await Host.SubmitAsync(new Submission(payload, DeliveryLevel.Agreed, 0, Sink, (ulong)i), CancellationToken.None);
             }
         }
     }
@@ -389,7 +389,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public int Accepted => Volatile.Read(ref _accepted);
 
-        public void Submitted(ulong tag, SendResult result)
+        public void Submitted(ulong tag, SendResult result, bool isLast)
         {
             if (result.Status is GroupStatus.Accepted) Interlocked.Increment(ref _accepted);
         }

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Text.RegularExpressions;
 using Membership.Cpg;
 using Membership.Daemon.Counting;
+using Membership.Daemon.Ring;
 using Membership.Daemon.Telemetry;
 using Membership.Links;
 using Membership.Totem;
@@ -102,9 +103,9 @@ public sealed partial class MetricTests
     {
         await using var node = await OneNode.StartAsync();
         var sink = new Sink(3);
-        Assert.True(node.Host.TrySubmit("a"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 1));
-        Assert.True(node.Host.TrySubmit("b"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 2));
-        Assert.True(node.Host.TrySubmit("c"u8.ToArray(), DeliveryLevel.Safe, 0, sink, 3));
+        Assert.True(node.Host.TrySubmit(new Submission("a"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 1)));
+        Assert.True(node.Host.TrySubmit(new Submission("b"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 2)));
+        Assert.True(node.Host.TrySubmit(new Submission("c"u8.ToArray(), DeliveryLevel.Safe, 0, sink, 3)));
         await sink.AllTaken.WaitAsync(TimeSpan.FromSeconds(30));
 
         var page = "";
@@ -249,7 +250,7 @@ public sealed partial class MetricTests
 
         public Task AllTaken => _all.Task;
 
-        public void Submitted(ulong tag, SendResult result)
+        public void Submitted(ulong tag, SendResult result, bool isLast)
         {
             if (--_left == 0) _all.SetResult();
         }

@@ -1,0 +1,125 @@
+using Google.Protobuf;
+using Membership.Cpg;
+using Membership.Daemon.Base;
+using Membership.Daemon.Groups;
+using Membership.Daemon.Streams;
+using Membership.Links;
+using Membership.Totem;
+using Proto = Membership.V1;
+
+namespace Membership.Daemon.Tests.Groups;
+
+/// <summary>A client that reads runs is told the same as any other, in fewer bytes.</summary>
+public sealed class RunTests
+{
+    [Fact]
+    public void Runs_say_the_same_as_single_events_whatever_stands_in_a_frame()
+    {
+        var log = new GroupLog();
+        var hub = new GroupHub(new NodeId(1), log);
+        GroupReader[] readers = [new(log, new BatchSignal()), new(log, new BatchSignal())];
+        foreach (var reader in readers)
+        {
+            hub.Watch(reader, "a");
+            hub.Watch(reader, "b");
+        }
+        hub.Watch(new GroupReader(log, new BatchSignal()), "of another reader");
+        DeliverFrames(hub, new Random(1));
+
+        var (single, runs) = (Read(log, readers[0], writesRuns: false), Read(log, readers[1], writesRuns: true));
+
+        Assert.Equal(single, runs.SelectMany(Expanded));
+        Assert.Equal(readers[0].Position, readers[1].Position);
+        Assert.InRange(runs.Count, 1, single.Count * 2 / 3);
+        Assert.All(runs.Where(static run => run.Message?.Following.Count > 0), static run => Assert.InRange(run.Message.Size + run.Message.Following.Sum(static payload => payload.Length), 0, 2048));
+    }
+
+    [Fact]
+    public async Task A_receipt_stands_for_the_places_of_its_run_and_a_client_that_did_not_ask_gets_no_runs()
+    {
+        const int Messages = 300, TooLargeAt = 100;
+        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var sender = await TestSession.OpenAsync(daemons[0], usesLane: true, readsRuns: true);
+        await using var older = await TestSession.OpenAsync(daemons[0]);
+        await older.JoinAsync("g");
+        await sender.JoinAsync("g", withoutOwn: true);
+        await older.UntilMembersAsync(2);
+        var payloads = Enumerable.Range(0, Messages).Select(static number => ByteString.CopyFromUtf8($"{number}")).ToList();
+
+        await sender.SendAsync(payloads[..TooLargeAt].Append(ByteString.CopyFrom(new byte[sender.Opened.MessageBytesMax + 1])).Concat(payloads[TooLargeAt..]));
+        List<Proto.GroupMessage> messages = [];
+        while (messages.Count < Messages) messages.Add(await older.NextMessageAsync());
+        List<Proto.Receipt> runs = [];
+        while (runs.Sum(static run => 1 + run.Following) <= Messages) runs.AddRange(await sender.ReceiptsAsync(1));
+
+        var receipts = runs.SelectMany(static run => Enumerable.Range(0, 1 + (int)run.Following).Select(behind => (run.Failure, run.Counter + (ulong)behind, run.Seq, run.Index + (uint)behind))).ToList();
+        Assert.Contains("longer than", receipts[TooLargeAt].Failure, StringComparison.Ordinal);
+        receipts.RemoveAt(TooLargeAt);
+        Assert.Equal(messages.Select(static message => ("", message.Counter, message.Seq, message.Index)), receipts);
+        Assert.Equal(payloads, messages.Select(static message => message.Payload));
+        Assert.InRange(runs.Count, 2, Messages / 2);
+    }
+
+    // From piece to piece now and then one thing changes; a piece may be of a group that is not recorded, or a change of members.
+    private static void DeliverFrames(GroupHub hub, Random random)
+    {
+        string[] groups = ["a", "b", "of another reader", "of nobody"];
+        var (ring, group, session, level, counter) = (new RingId(new NodeId(1), 4, 7), "a", 1U, DeliveryLevel.Agreed, 0UL);
+        for (var (frame, seq) = (1, 0UL); frame < 1000; frame++)
+        {
+            // The next ring may go on with the very numbers that would continue a run.
+            var isNewRing = random.Next(10) == 0;
+            (ring, seq) = isNewRing ? (ring with { Sequence = ring.Sequence + 4 }, seq) : (ring, seq + 1);
+            for (var (index, pieces) = (random.Next(2), random.Next(3) == 0 ? 1 : random.Next(40)); index < pieces; index++)
+            {
+                switch (random.Next(20))
+                {
+                    case 0: group = groups[random.Next(groups.Length)]; break;
+                    case 1: session++; break;
+                    case 2: level = level == DeliveryLevel.Safe ? DeliveryLevel.Agreed : DeliveryLevel.Safe; break;
+                    case 3:
+                        counter++;
+                        if (random.Next(2) == 0) hub.Changed(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupReason.Join, 1), frame);
+                        continue;
+                }
+                var payload = new byte[random.Next(10) == 0 ? random.Next(1500) : random.Next(100)];
+                random.NextBytes(payload);
+                var order = new Delivery(ring, new Seq(seq), index, new NodeId(2), 9, ++counter, level, 2);
+                hub.Message(new GroupDelivery(group, new GroupMember(order.Sender, 5, session), 1, ViewId.Regular(ring), order), payload, frame);
+            }
+        }
+        hub.BatchEnd();
+    }
+
+    private static List<Proto.GroupEvent> Read(GroupLog log, GroupReader reader, bool writesRuns)
+    {
+        var encoder = new GroupEncoder(log, hashesOnly: false) { WritesRuns = writesRuns };
+        List<Proto.GroupEvent> events = [];
+        reader.Refresh();
+        while (reader.Next(out var record, out var offset, out var subscription) == ReadResult.Event)
+        {
+            Assert.True(encoder.TryAdd(reader, record, offset, subscription));
+            events.Add(Assert.Single(Proto.GroupResponse.Parser.ParseFrom(encoder.Response.Span).Events));
+            Assert.Equal(events[^1].CalculateSize(), encoder.EventBytes);
+            encoder.Clear();
+        }
+        return events;
+    }
+
+    // As group.proto says it.
+    private static IEnumerable<Proto.GroupEvent> Expanded(Proto.GroupEvent run)
+    {
+        var each = run.Clone();
+        each.Message?.Following.Clear();
+        yield return each;
+        foreach (var payload in run.Message?.Following ?? [])
+        {
+            each = each.Clone();
+            each.Position++;
+            each.Message.Counter++;
+            each.Message.Index++;
+            (each.Message.Payload, each.Message.Size, each.Message.RingId) = (payload, (uint)payload.Length, "");
+            yield return each;
+        }
+    }
+}
