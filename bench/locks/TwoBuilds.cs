@@ -45,7 +45,9 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int
         var build = series == Series.Now ? now : before;
         await using var cluster = new LoopbackCluster(Nodes) { Program = build.Daemon };
         await cluster.StartAllAsync();
+        // Both: one client alone takes other ways through the daemons, and whichever case comes first would measure how they are compiled.
         Take(build, cluster, WarmUpSeconds, ["--clients", "32"]);
+        Take(build, cluster, WarmUpSeconds, ["--clients", "1"]);
         foreach (var (name, arguments) in Cases)
         {
             var (pairs, median) = Take(build, cluster, seconds, arguments);
