@@ -36,11 +36,13 @@ work=$(mktemp -d /tmp/membership-stalled.XXXXXX)
 run_case() {
     local round=$1 count=$2 node flags clients=() status=0
     measure_wait_quiet
+    flags=(--group "g$count-$round" --timeout 30s --size "$size" --seconds "${seconds}s" --warmup 3s)
+    # The stalled ones are a program of their own: what its collector has to do with their messages is no time of the daemon.
+    "$MBR" bench cpg --json --socket "$work/n1.sock" "${flags[@]}" --members $((NODES + 1)) --receive-only --stalled "$count" > "$work/client0.json" 2> "$work/client0.err" &
+    clients+=($!)
     for ((node = NODES; node >= 1; node--)); do
-        # The others begin when node 1 does, after the last join: so all three measure the same seconds.
-        flags=(--members $((node == 1 ? NODES : NODES + count)) --group "g$count-$round" --timeout 30s --size "$size" --seconds "${seconds}s" --warmup 3s --rate $((rate / NODES)))
-        if ((node == 1 && count > 0)); then flags+=(--stalled "$count"); fi
-        "$MBR" bench cpg --json --socket "$work/n$node.sock" "${flags[@]}" > "$work/client$node.json" 2> "$work/client$node.err" &
+        # They begin after the last join, so that all measure the same seconds.
+        "$MBR" bench cpg --json --socket "$work/n$node.sock" "${flags[@]}" --members $((NODES + 1 + count)) --rate $((rate / NODES)) > "$work/client$node.json" 2> "$work/client$node.err" &
         clients+=($!)
     done
     for node in "${clients[@]}"; do wait "$node" || status=$?; done
@@ -48,8 +50,8 @@ run_case() {
         echo "run.sh: round $round with $count stalled: a client ended with $status: $(tail -qn 2 "$work"/client?.err)" >&2
         exit 1
     fi
-    jq -sc --argjson count "$count" '{ count: $count, growth: .[0].daemon_growth_bytes, rate: ([.[].delivered_per_s] | min),
-        p50: ([.[].latency_us.other.p50] | max), p99: ([.[].latency_us.other.p99] | max) }' "$work"/client[123].json >> "$work/rows.jsonl"
+    jq -sc --argjson count "$count" '.[0].daemon_growth_bytes as $growth | .[1:] | { count: $count, $growth, rate: ([.[].delivered_per_s] | min),
+        p50: ([.[].latency_us.other.p50] | max), p99: ([.[].latency_us.other.p99] | max) }' "$work"/client[0123].json >> "$work/rows.jsonl"
 }
 
 # Daemons are new in each turn, and each build brings its own client.
