@@ -31,7 +31,7 @@ public abstract record GroupUpdate
 
     /// <summary>A message of a member.</summary>
     /// <param name="Sender">A member of the group at this place of the order.</param>
-    /// <param name="Payload">The bytes as they were sent. They may be kept; nobody changes them.</param>
+    /// <param name="Payload">The bytes as they were sent. They may be kept; nobody changes them. A small one may share its array, of 2 KiB at most, with others.</param>
     /// <param name="Position">Its place in the one order.</param>
     /// <param name="Level">How it was delivered.</param>
     /// <param name="Counter">The sending daemon's count of its messages.</param>

@@ -1,5 +1,6 @@
 namespace Membership.Client;
 
+/// <summary>Payloads on their way between a program and its session.</summary>
 internal static class Payloads
 {
     /// <summary>A copy. <c>ToArray</c> fills the memory with zeros first, which costs a large message as much as the copying.</summary>
