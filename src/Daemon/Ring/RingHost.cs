@@ -4,7 +4,6 @@ using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Replication;
-using Membership.Totem;
 
 namespace Membership.Daemon.Ring;
 
