@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Dlm;
 
@@ -144,7 +145,7 @@ public sealed partial class LockNode : ILargeTable
         if (_table.Count + asked.Count > LocksMax) return LockAnswer.TableFull;
         if (asked.Any(one => _table.Find(one.Name) is { Count: >= PlacesMax })) return LockAnswer.NameFull;
         if (_table.Waits > WaitsMax && asked.Any(static one => one.FirstOfWork > 0)) return LockAnswer.TooManyWait;
-        var number = Submit(asked is [var only] ? only : new LockOperation.Together(session, asked), effects);
+        var number = asked is [var only] ? Submit(only, effects, IsOnlyOurs(_table.Find(only.Name)) ? WhoWaits.Sender : WhoWaits.Anybody) : Submit(new LockOperation.Together(session, asked), effects);
         if (number == 0) return LockAnswer.TooManyUnderWay;
         foreach (var one in asked) found.Locks[one.Request] = new Local(null, one, number);
         return LockAnswer.Taken;
@@ -175,8 +176,12 @@ public sealed partial class LockNode : ILargeTable
     /// <summary>A session gives a lock back, or waits no longer. Always taken.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
     {
-        if (Find(session)?.Locks.Remove(request) == true) Say(new LockOperation.Release(session, request), effects);
+        if (Find(session)?.Locks.Remove(request) != true) return;
+        Say(new LockOperation.Release(session, request), effects, _table.Find(IdOf(session), request) is { Queue.Count: 1 } ? WhoWaits.Nobody : WhoWaits.Anybody);
     }
+
+    /// <summary>No program of another node has or wants this lock, as far as the table knows and one look can tell.</summary>
+    private bool IsOnlyOurs(LockQueue? queue) => queue is null || (queue.Count == 1 && queue.Holders.First?.Owner.Id.Node == _self);
 
     /// <summary>A session is over, and its program acts on nothing any more. Always taken.</summary>
     /// <param name="session">Which.</param>
@@ -269,13 +274,13 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>Says what nobody may refuse, now or when less is under way.</summary>
-    private void Say(LockOperation word, ILockEffects effects)
+    private void Say(LockOperation word, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody)
     {
-        if (Submit(word, effects) == 0) _unsaid.Enqueue(word);
+        if (Submit(word, effects, whoWaits) == 0) _unsaid.Enqueue(word);
     }
 
     /// <summary>Returns the number of the operation; 0: too much is under way. Nothing overtakes what was not said yet.</summary>
-    private ulong Submit(LockOperation operation, ILockEffects effects) => _unsaid.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes());
+    private ulong Submit(LockOperation operation, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody) => _unsaid.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
 
     /// <summary>What was given back and not said yet a new view may have given to somebody else since. The question for it may be on its way still, so that <see cref="Compare"/> does not see it.</summary>
     private void SayReleasesAgain()

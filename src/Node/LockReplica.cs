@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Dlm;
 using Membership.Links;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Node;
 
@@ -50,7 +51,7 @@ internal sealed class LockReplica : Replica, ILockEffects
         // Sessions hear of their locks instead.
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this);
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits) => Replication.Submit(0, operation, this, whoWaits);
 
     void ILockEffects.LockNews(in LockNews news) => Wiring.Observer.LockNews(news);
 

@@ -54,7 +54,7 @@ internal abstract class Replica : IReplicationEffects
     /// <summary>What nodes hold depends on the token from now on: it must not rest for long.</summary>
     public virtual void LeaseRenewed(Instant until) => Wiring.HasLeases();
 
-    void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload) => Wiring.SubmitSafe(payload);
+    void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits) => Wiring.SubmitSafe(payload, whoWaits);
 
     void IReplicationEffects.EraBegan(ulong era) => Wiring.EraBegan(era);
 

@@ -15,7 +15,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     /// <summary>While so much waits for the token, or what one visit of it takes, messages of programs wait with them: however much they send, what quorum, locks and resources have to say next is behind little more.</summary>
     public const int ProgramBytesMax = 1024 * 1024;
 
-    private readonly Queue<(byte Service, DeliveryLevel Level, byte[] Payload)> _control = new();
+    private readonly Queue<(byte Service, DeliveryLevel Level, WhoWaits WhoWaits, byte[] Payload)> _control = new();
     private readonly Queue<Evidence> _evidence = new();
     private INodeEffects _host = null!; // set by Begin before any other call
     private Instant _now;
@@ -106,7 +106,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     public INodeObserver Observer => _host.Observer;
 
     /// <summary>For a replicated table: ordered safe, and always taken.</summary>
-    public void SubmitSafe(ReadOnlySpan<byte> payload) => AddControl(ServiceId.Quorum, payload, DeliveryLevel.Safe);
+    public void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody) => AddControl(ServiceId.Quorum, payload, DeliveryLevel.Safe, whoWaits);
 
     /// <summary>For the host of each member. Said anew in each view, so that what waits in an earlier one is dropped.</summary>
     public void SubmitReport(ReadOnlySpan<byte> payload)
@@ -147,7 +147,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     {
         while (_control.TryPeek(out var next))
         {
-            var status = totem.Submit(next.Payload, next.Level, next.Service).Status;
+            var status = totem.Submit(next.Payload, next.Level, next.Service, next.WhoWaits).Status;
             if (status == SubmitStatus.QueueFull) return;
             _control.Dequeue(); // a node that leaves has nothing more to say
         }
@@ -158,9 +158,9 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         foreach (var replica in replicas) replica.OnVerdict(_now, verdict);
     }
 
-    private void AddControl(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
+    private void AddControl(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody)
     {
-        _control.Enqueue((service, level, payload.ToArray()));
+        _control.Enqueue((service, level, whoWaits, payload.ToArray()));
         _hasControl = true;
     }
 

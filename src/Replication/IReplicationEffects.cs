@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Totem;
 
 namespace Membership.Replication;
 
@@ -6,7 +7,7 @@ namespace Membership.Replication;
 public interface IReplicationEffects
 {
     /// <summary>Order this message <em>safe</em>. Always taken; lost only with this node, or when a view ends before the ring had it.</summary>
-    void SubmitSafe(ReadOnlySpan<byte> payload);
+    void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody);
 
     /// <summary>Make this durable, then feed <see cref="ReplicationNode.OnPersisted"/>; give the newest one to the next start.</summary>
     void Persist(TableRecord record);

@@ -71,12 +71,12 @@ public sealed partial class ReplicationNode
     public void Start(Instant now) => _started = now;
 
     /// <summary>Changes a table at one place of the order at all members. Returns the operation's number; kept and sent again until it is in the tables. 0: too many are under way.</summary>
-    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects)
+    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, WhoWaits whoWaits = WhoWaits.Anybody)
     {
         if (_own.Count >= _options.OperationsMax) return 0;
         var own = new Operation(++_lastNumber, (byte)table, operation.ToArray(), _rules);
         _own.Enqueue(own);
-        if (IsInPrimaryView && !_isInTransition) Send(own, effects);
+        if (IsInPrimaryView && !_isInTransition) Send(own, whoWaits, effects);
         else ReportOnce(effects);
         return own.Number;
     }
@@ -233,17 +233,17 @@ public sealed partial class ReplicationNode
             var own = _own.Dequeue();
             own = own with { Payload = _tables[own.Table].Rewrite(own.Payload, own.Rules), Rules = _rules };
             _own.Enqueue(own);
-            Send(own, effects);
+            Send(own, WhoWaits.Anybody, effects);
         }
     }
 
-    private void Send(in Operation own, IReplicationEffects effects)
+    private void Send(in Operation own, WhoWaits whoWaits, IReplicationEffects effects)
     {
         var writer = Begin(MessageKind.Operation);
         writer.UInt64(own.Number);
         writer.Byte(own.Table);
         writer.Blob(own.Payload);
-        effects.SubmitSafe(writer.ToArray());
+        effects.SubmitSafe(writer.ToArray(), whoWaits);
     }
 
     private bool OnOperation(NodeId sender, ulong boot, ref StateReader reader)

@@ -89,6 +89,19 @@ public enum DeliveryLevel
     Safe,
 }
 
+/// <summary>Who waits for a message, as far as its sender knows. It decides only how soon the token moves: order and guarantees are the same for all three.</summary>
+public enum WhoWaits
+{
+    /// <summary>Any member may.</summary>
+    Anybody,
+
+    /// <summary>Only its sender does. The others may deliver it some milliseconds later.</summary>
+    Sender,
+
+    /// <summary>Nobody does. It may wait some milliseconds for the next message of its sender.</summary>
+    Nobody,
+}
+
 /// <summary>Where a delivered message stands in the order. Its payload comes beside it.</summary>
 /// <param name="Ring">The ring that ordered it.</param>
 /// <param name="Seq">Number of its (last) frame on that ring.</param>

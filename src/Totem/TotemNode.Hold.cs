@@ -13,10 +13,34 @@ public sealed partial class TotemNode
     private int _lingerBytes;
     private bool _hasAsked;
     private bool _isWanted;   // somebody has asked since the token was last here
+    private bool _holdsBackSafe;   // the others need the token to deliver a safe message, and with it all that follows
+    private ulong _lastAwaited;    // this and the next: counters of own messages
+    private ulong _lastAwaitedElsewhere;
+
+    /// <summary>The last message of this ring was this node's, and after a quiet rotation the next one is probably too: it is to wait for nothing.</summary>
+    private bool MayLinger() =>
+        State == TotemState.Operational && _queue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
+        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafe() || IsRestAwaitedHereAlone());
+
+    /// <summary>All that is not delivered yet can be now, is this node's, and has nobody waiting for it elsewhere.</summary>
+    private bool IsRestAwaitedHereAlone()
+    {
+        if (_window.Stable < _token.Seq || _lastAwaitedElsewhere > _deliveredCounter) return false;
+        for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
+        {
+            if (DataFrame.Trusted(_window[seq]).Sender != _options.Self) return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Nobody waits for what is queued, and the token is here for a moment only: it is sent with the next message, or before the token leaves.</summary>
+    private bool MayWaitForNext() => _isHolding && _timers.IsArmed(TotemTimer.Linger) && _queue.HeadCounter > _lastAwaited;
 
     private void Hold(Instant now, Instant until)
     {
         _isHolding = true;
+        _holdsBackSafe = HasUndeliveredSafe();
         _lingerEnd = default;
         _lingerBytes = 0;
         _timers.Cancel(TotemTimer.TokenRetransmit);
@@ -32,7 +56,7 @@ public sealed partial class TotemNode
     }
 
     /// <summary>New messages while the token is here: they are ordered at once. A lone sender keeps the token a moment for its next one.</summary>
-    private void UseHeld(Instant now, ITotemEffects effects)
+    private void UseHeld(Instant now, bool mayLinger, ITotemEffects effects)
     {
         if (IsAlone)
         {
@@ -46,7 +70,7 @@ public sealed partial class TotemNode
         if (tail != Seq.None) SendTail(tail, effects);
         _token.LastSender = _options.Self;
         _token.IdleRotations = 0;
-        if (!_queue.IsEmpty || _lingerBytes > _options.VisitBytes / 2 || HasUnstableSafe()) PassHeld(now, effects);
+        if (!mayLinger || !_queue.IsEmpty || _lingerBytes > _options.VisitBytes / 2 || _holdsBackSafe || HasUndeliveredSafe()) PassHeld(now, effects);
         else Linger(now);
         effects.Flush();
         DeliverReady(effects);
@@ -66,7 +90,7 @@ public sealed partial class TotemNode
         while (!_queue.IsEmpty);
     }
 
-    private bool HasUnstableSafe()
+    private bool HasUndeliveredSafe()
     {
         for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
         {
@@ -89,7 +113,8 @@ public sealed partial class TotemNode
     {
         if (!_isHolding || State != TotemState.Operational) return;
         if (IsAlone) ConfirmAlone(now, effects);
-        else PassHeld(now, effects);
+        else if (_queue.IsEmpty) PassHeld(now, effects);
+        else UseHeld(now, mayLinger: false, effects);
     }
 
     /// <summary>To a node alone the token comes back whenever it looks.</summary>

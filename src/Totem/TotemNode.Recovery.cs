@@ -150,7 +150,7 @@ public sealed partial class TotemNode
         effects.RingConfirmed(ring, now);
         Install(now, effects);
         Hold(now, Instant.Never);
-        if (!_queue.IsEmpty) UseHeld(now, effects);
+        if (!_queue.IsEmpty) UseHeld(now, mayLinger: true, effects);
     }
 
     /// <summary>In this order: rest of the old regular view, transitional view, what is owed in it, new regular view.</summary>

@@ -165,11 +165,6 @@ public sealed partial class TotemNode
         && _queue.IsEmpty
         && (IsAlone || (_token.LastSender == _options.Self && _token.IdleRotations >= IdleRotationsToHold));
 
-    /// <summary>The last message of this ring was this node's, and after a quiet rotation the next one is probably too: it is to wait for nothing.</summary>
-    private bool MayLinger() =>
-        State == TotemState.Operational && _queue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
-        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && !HasUnstableSafe();
-
     private bool MaySendNew() =>
         !_queue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.WindowFrames / 2;
 

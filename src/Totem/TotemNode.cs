@@ -141,22 +141,25 @@ public sealed partial class TotemNode
     }
 
     /// <summary>A message of this node. It is ordered at the next visit of the token; <see cref="OnSubmitted"/> follows a batch of submits.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service) => Submit([], payload, level, service);
+    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) => Submit([], payload, level, service, whoWaits);
 
     /// <summary>The same for a message that a layer above wrote a header of at most <see cref="TotemOptions.HeaderBytesMax"/> for.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service)
+    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody)
     {
         if (!IsRunning || _isLeaving) return new SubmitResult(SubmitStatus.NotRunning, 0);
         if (payload.Length > _options.MessageBytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
         if (!_queue.TryAdd(_counter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
-        return new SubmitResult(SubmitStatus.Accepted, ++_counter);
+        _counter++;
+        if (whoWaits != WhoWaits.Nobody) _lastAwaited = _counter;
+        if (whoWaits == WhoWaits.Anybody) _lastAwaitedElsewhere = _counter;
+        return new SubmitResult(SubmitStatus.Accepted, _counter);
     }
 
     /// <summary>A batch of submits is complete: a held token is used, or asked for.</summary>
     public void OnSubmitted(Instant now, ITotemEffects effects)
     {
-        if (!IsRunning || HasSaidGoodbye || _queue.IsEmpty || State != TotemState.Operational) return;
-        if (_isHolding) UseHeld(now, effects);
+        if (!IsRunning || HasSaidGoodbye || _queue.IsEmpty || State != TotemState.Operational || MayWaitForNext()) return;
+        if (_isHolding) UseHeld(now, mayLinger: true, effects);
         else if (!_timers.IsArmed(TotemTimer.HoldCancel)) ScheduleAsking(now, effects);
         CheckInvariants();
     }

@@ -149,7 +149,7 @@ internal sealed class LockCluster
             Tables.Settle(this);
         }
 
-        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload) => _cluster._bus.Add((this, payload.ToArray()));
+        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits) => _cluster._bus.Add((this, payload.ToArray()));
 
         void IReplicationEffects.Persist(TableRecord record) => throw new InvalidOperationException("locks are not kept on disk");
 
@@ -167,7 +167,7 @@ internal sealed class LockCluster
 
         void IReplicationEffects.StateDiffered(NodeId node, Place place) => Assert.Fail($"the table of node {node} differs at {place}");
 
-        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation) => Tables.Submit(0, operation, this);
+        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits) => Tables.Submit(0, operation, this);
 
         void ILockEffects.LockNews(in LockNews news) => Heard.Add(news);
 

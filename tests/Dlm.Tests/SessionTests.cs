@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Dlm.Tests;
 
@@ -13,6 +14,7 @@ public sealed class SessionTests : ILockEffects
 
     private readonly List<LockNews> _news = [];
     private readonly List<byte[]> _submitted = [];
+    private readonly List<WhoWaits> _whoWaits = [];
     private readonly LockNode _node;
     private readonly uint _session;
     private ulong _era;
@@ -315,10 +317,29 @@ public sealed class SessionTests : ILockEffects
         Assert.Empty(_submitted);
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation)
+    [Theory]
+    [InlineData(false, WhoWaits.Nobody, WhoWaits.Sender)]
+    [InlineData(true, WhoWaits.Anybody, WhoWaits.Anybody)]
+    public void The_ring_may_take_its_time_only_with_a_lock_that_no_other_node_wants(bool isWanted, WhoWaits forRelease, WhoWaits forNext)
+    {
+        var (other, writer) = (new NodeId(2), new StateWriter());
+        Table.WriteLocal(writer);
+        Table.BeginView(new Place(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)], isClear: true);
+        Acquire();
+        ApplyAll();
+        if (isWanted) Table.Apply(new Place(_era, 2), other, new LockOperation.Acquire(_session, 1, "orders", LockMode.Exclusive, Waits: true).ToBytes());
+
+        _node.Release(_session, 1, this);
+        Acquire(request: 2);
+
+        Assert.Equal([WhoWaits.Sender, forRelease, forNext], _whoWaits);
+    }
+
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits)
     {
         if (_submitted.Count >= _room) return 0;
         _submitted.Add(operation.ToArray());
+        _whoWaits.Add(whoWaits);
         return 1;
     }
 

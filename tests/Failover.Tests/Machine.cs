@@ -234,7 +234,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     /// <summary>The ring gives it a message that others had in time.</summary>
     public void HearLate(Machine sender, byte[] message) => Hear(sender, message);
 
-    public void SubmitSafe(ReadOnlySpan<byte> payload) => _queue.Enqueue(payload.ToArray());
+    public void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody) => _queue.Enqueue(payload.ToArray());
 
     public void Persist(TableRecord record)
     {

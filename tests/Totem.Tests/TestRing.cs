@@ -211,11 +211,11 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     private bool Knows(int other) => _options.Nodes.TryPosition(_ring.Table[other], out _);
 
-    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level);
+    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, whoWaits);
 
-    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed)
+    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody)
     {
-        var result = Core.Submit(payload, level, 0);
+        var result = Core.Submit(payload, level, 0, whoWaits);
         Core.OnSubmitted(_ring.Now, this);
         return result;
     }

@@ -1,0 +1,108 @@
+using Xunit;
+
+namespace Membership.Totem.Tests;
+
+/// <summary>How soon the token moves behind safe messages, by who waits for them. Times are counted in hops of the network.</summary>
+public sealed class WhoWaitsTests
+{
+    private const int Nodes = 3;
+    private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(20);
+    private static readonly TimeSpan LingerMax = TimeSpan.FromMilliseconds(3);
+
+    private readonly TestRing _ring = new(Nodes) { Hop = Hop };
+    private int _tokens;
+
+    /// <summary>Node 1 has just delivered a safe message that only it waits for.</summary>
+    public WhoWaitsTests()
+    {
+        _ring.StartAll();
+        _ring.Run(TimeSpan.FromSeconds(1));
+        Send(1, "first", WhoWaits.Sender);
+        HopsUntil("first", _ring[1]);
+        _ring.Drop = (_, _, packet) =>
+        {
+            _tokens += packet[0] == (byte)PacketKind.Token ? 1 : 0;
+            return false;
+        };
+    }
+
+    [Fact]
+    public void A_lone_sender_has_each_safe_message_after_one_rotation_and_the_token_makes_no_other()
+    {
+        for (var i = 0; i < 100; i++)
+        {
+            _ring.Run(Hop);
+            Send(1, $"back {i}", WhoWaits.Nobody);
+            _ring.Run(Hop);
+            Send(1, $"take {i}", WhoWaits.Sender);
+            Assert.Equal(Nodes, HopsUntil($"take {i}", _ring[1]));
+        }
+
+        Assert.Equal(100 * Nodes, _tokens);
+    }
+
+    [Theory]
+    [InlineData(WhoWaits.Sender)]
+    [InlineData(WhoWaits.Nobody)]
+    public void What_no_other_waits_for_reaches_all_although_nothing_follows(WhoWaits whoWaits)
+    {
+        Send(1, "last", whoWaits);
+
+        Assert.True(HopsUntil("last", [.. _ring.Nodes]) <= LingerMax / Hop);
+    }
+
+    [Theory]
+    [InlineData(DeliveryLevel.Safe, (2 * Nodes) - 1)]
+    [InlineData(DeliveryLevel.Agreed, Nodes - 1)]
+    public void What_anybody_may_wait_for_is_not_held_up_behind_it(DeliveryLevel level, int hops)
+    {
+        _ring[1].Submit("awaited", level);
+
+        Assert.Equal(hops, HopsUntil("awaited", [.. _ring.Nodes]));
+    }
+
+    [Fact]
+    public void What_anybody_may_wait_for_is_not_held_up_by_a_later_message_of_its_sender()
+    {
+        _ring[1].Core.Submit("awaited"u8, DeliveryLevel.Safe, 0);
+        Send(1, "own", WhoWaits.Sender);
+
+        Assert.Equal((2 * Nodes) - 1, HopsUntil("awaited", [.. _ring.Nodes]));
+    }
+
+    [Fact]
+    public void The_token_does_not_stay_while_a_safe_message_of_another_node_is_on_its_way()
+    {
+        Send(1, "own", WhoWaits.Sender);
+        Send(3, "other", WhoWaits.Anybody);
+        _ring.Run(Hop);
+        Send(1, "next", WhoWaits.Sender);
+
+        Assert.Equal(2 * Nodes, HopsUntil("other", [.. _ring.Nodes]));
+    }
+
+    [Fact]
+    public void What_nobody_waits_for_is_ordered_before_the_message_of_a_node_that_asks_for_the_token()
+    {
+        _ring.Run(TimeSpan.FromMicroseconds(400));
+        Send(1, "back", WhoWaits.Nobody);
+        Send(2, "take", WhoWaits.Anybody);
+        HopsUntil("take", _ring[2]);
+
+        Assert.Equal("first back take", _ring[2].Texts);
+    }
+
+    private void Send(int node, string text, WhoWaits whoWaits) => _ring[node].Submit(text, DeliveryLevel.Safe, whoWaits);
+
+    private int HopsUntil(string text, params TestNode[] nodes)
+    {
+        var hops = 0;
+        for (; !nodes.All(node => node.Messages.Exists(message => message.Text == text)); hops++)
+        {
+            Assert.True(hops < 1000, $"'{text}' is not delivered");
+            _ring.Run(Hop);
+        }
+
+        return hops;
+    }
+}
