@@ -2,34 +2,36 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
+/// <summary>Memory for one frame. It knows its size class: by the time it is given back its array has left the processor's cache.</summary>
+internal readonly record struct FrameBuffer(byte[] Bytes, int Class);
+
 /// <summary>Buffers for frames, by size class; grown on demand, never shrunk below what was once in use.</summary>
 /// <remarks>Bounded by the windows that rent from it.</remarks>
 internal sealed class FramePool
 {
     private static readonly int[] Classes = [512, 2048, 9216, 65536];
-    private readonly Stack<byte[]>[] _free = [new(), new(), new(), new()];
+    private readonly Stack<FrameBuffer>[] _free = [new(), new(), new(), new()];
 
     /// <summary>A buffer of at least <paramref name="bytes"/>; the caller returns it.</summary>
-    public byte[] Rent(int bytes)
+    public FrameBuffer Rent(int bytes)
     {
         for (var i = 0; i < Classes.Length; i++)
         {
             if (bytes > Classes[i]) continue;
-            return _free[i].TryPop(out var buffer) ? buffer : GC.AllocateUninitializedArray<byte>(Classes[i]);
+            return _free[i].TryPop(out var buffer) ? buffer : new FrameBuffer(GC.AllocateUninitializedArray<byte>(Classes[i]), i);
         }
 
         throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"a frame has at most {Classes[^1]} bytes");
     }
 
-    public void Return(byte[] buffer) => _free[Array.IndexOf(Classes, buffer.Length)].Push(buffer);
+    public void Return(FrameBuffer buffer) => _free[buffer.Class].Push(buffer);
 }
 
 /// <summary>The frames of one ring that are not yet known to be at every member, by number. Pure structure.</summary>
 /// <remarks>Holds numbers above <see cref="Released"/> and at most <c>capacity</c> above it; what is outside is refused, never stored.</remarks>
 internal sealed class MessageWindow(int capacity, FramePool pool)
 {
-    private readonly byte[]?[] _buffers = new byte[]?[capacity];
-    private readonly int[] _lengths = new int[capacity];
+    private readonly Slot[] _slots = new Slot[capacity];
     private readonly ulong _mask = (ulong)capacity - 1;
 
     /// <summary>Frames up to this number are gone: every member has them and they are delivered here.</summary>
@@ -50,7 +52,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>True when a frame of this number can be stored.</summary>
     public bool Fits(Seq seq) => seq > Released && seq.Value - Released.Value <= (ulong)capacity;
 
-    public bool Contains(Seq seq) => seq > Released && seq <= High && _buffers[seq.Value & _mask] is not null;
+    public bool Contains(Seq seq) => seq > Released && seq <= High && _slots[seq.Value & _mask].Bytes is not null;
 
     /// <summary>True when the frame is stored here or was and is released.</summary>
     public bool Has(Seq seq) => seq <= Aru || Contains(seq);
@@ -61,8 +63,8 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         get
         {
             Invariant.Holds(Contains(seq), "TOTEM-1", $"{seq}, released {Released}, high {High}");
-            var slot = seq.Value & _mask;
-            return _buffers[slot].AsSpan(0, _lengths[slot]);
+            ref var slot = ref _slots[seq.Value & _mask];
+            return slot.Bytes.AsSpan(0, slot.Length);
         }
     }
 
@@ -71,21 +73,19 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     {
         if (!Fits(seq) || Has(seq)) return false;
         var buffer = pool.Rent(frame.Length);
-        frame.CopyTo(buffer);
+        frame.CopyTo(buffer.Bytes);
         Put(seq, buffer, frame.Length);
         return true;
     }
 
     /// <summary>Takes over a buffer rented from the pool (a frame of this node's own).</summary>
-    public void Put(Seq seq, byte[] buffer, int length)
+    public void Put(Seq seq, FrameBuffer buffer, int length)
     {
         Invariant.Holds(Fits(seq) && !Has(seq), "TOTEM-2", $"{seq}, released {Released}, high {High}");
-        var slot = seq.Value & _mask;
-        _buffers[slot] = buffer;
-        _lengths[slot] = length;
+        _slots[seq.Value & _mask] = new Slot(buffer.Bytes, buffer.Class, length);
         if (seq > High) High = seq;
         var aru = Aru;
-        while (aru < High && _buffers[(aru.Value + 1) & _mask] is not null) aru = aru.Next;
+        while (aru < High && _slots[(aru.Value + 1) & _mask].Bytes is not null) aru = aru.Next;
         Aru = aru;
     }
 
@@ -103,9 +103,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         while (Released < end)
         {
             Released = Released.Next;
-            var slot = Released.Value & _mask;
-            if (_buffers[slot] is { } buffer) pool.Return(buffer);
-            _buffers[slot] = null;
+            Free(Released);
         }
     }
 
@@ -125,13 +123,16 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>Forgets everything: the window of a new ring.</summary>
     public void Clear()
     {
-        for (var seq = Released.Next; seq <= High; seq = seq.Next)
-        {
-            var slot = seq.Value & _mask;
-            if (_buffers[slot] is { } buffer) pool.Return(buffer);
-            _buffers[slot] = null;
-        }
-
+        for (var seq = Released.Next; seq <= High; seq = seq.Next) Free(seq);
         Released = Aru = High = Delivered = Stable = Seq.None;
     }
+
+    private void Free(Seq seq)
+    {
+        ref var slot = ref _slots[seq.Value & _mask];
+        if (slot.Bytes is not null) pool.Return(new FrameBuffer(slot.Bytes, slot.Class));
+        slot = default;
+    }
+
+    private readonly record struct Slot(byte[]? Bytes, int Class, int Length);
 }

@@ -109,10 +109,10 @@ public sealed partial class TotemNode
             var length = DataFrame.HeaderBytes + original.Length;
             var buffer = _pool.Rent(length);
             _token.Seq = _token.Seq.Next;
-            DataFrame.WriteHeader(buffer, DataFrame.EncapsulatedFlag, _options.Self, _commit.Ring, _token.Seq, 0);
-            original.CopyTo(buffer.AsSpan(DataFrame.HeaderBytes));
+            DataFrame.WriteHeader(buffer.Bytes, DataFrame.EncapsulatedFlag, _options.Self, _commit.Ring, _token.Seq, 0);
+            original.CopyTo(buffer.Bytes.AsSpan(DataFrame.HeaderBytes));
             _forming.Put(_token.Seq, buffer, length);
-            effects.Send(_commit.Members, buffer.AsSpan(0, length));
+            effects.Send(_commit.Members, buffer.Bytes.AsSpan(0, length));
             Counters.FramesSent++;
             sent += length;
         }

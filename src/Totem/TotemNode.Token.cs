@@ -264,9 +264,9 @@ public sealed partial class TotemNode
         // Every frame leaves room for the header that carries it through a recovery.
         var limit = Math.Min(_frameBytes, FrameBytesMax) - DataFrame.HeaderBytes;
         var buffer = _pool.Rent(limit);
-        var body = _queue.Pack(buffer.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
+        var body = _queue.Pack(buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
         _token.Seq = _token.Seq.Next;
-        DataFrame.WriteHeader(buffer, isSafe ? DataFrame.SafeFlag : (byte)0, _options.Self, _ring, _token.Seq, firstCounter);
+        DataFrame.WriteHeader(buffer.Bytes, isSafe ? DataFrame.SafeFlag : (byte)0, _options.Self, _ring, _token.Seq, firstCounter);
         _window.Put(_token.Seq, buffer, DataFrame.HeaderBytes + body);
         _lastOwnSeq = _token.Seq;
         Counters.FramesSent++;
