@@ -22,6 +22,9 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     /// <summary>A request of at most so many bytes may go on on the ring thread: all that is in it costs time there.</summary>
     private const int LittleBytes = 4 * 1024;
 
+    /// <summary>Of the last request so much counts for the room that the next one gets.</summary>
+    private const int EarnedBytesMax = 64 * 1024;
+
     /// <summary>So many requests of one client do in one turn.</summary>
     private const int RequestsPerTurn = 16;
 
@@ -177,11 +180,11 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         return count;
     }
 
-    // Twice as much as has come at most: a length alone takes no memory.
+    // Twice as much as has come at most, of this request or the last one: a length alone takes no memory, and a stream of large requests is not copied again and again.
     private void MakeRoom()
     {
         if (_end < _bytes.Length) return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(SmallBytes, 2 * (_end - _start)));
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(SmallBytes, 2 * Math.Max(_end - _start, _end > _start ? Math.Min(_length, EarnedBytesMax) : 0)));
         _bytes.AsSpan(_start, _end - _start).CopyTo(larger);
         var (start, end) = (_start, _end);
         if (_bytes.Length > 0) ArrayPool<byte>.Shared.Return(_bytes);
