@@ -48,6 +48,34 @@ public sealed class LaneTests
         Assert.All((await reading.WaitAsync(Limit)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second), $"the message of {pair.Second.Length} bytes"));
     }
 
+    // The memory of what is sent is used again, and what a handler sends is held back until its response is handed out.
+    [Fact]
+    public async Task A_handler_that_reads_in_place_gets_all_that_it_sends_as_it_was()
+    {
+        const int Count = 3000, OnTheirWay = 100;
+        await using var cluster = new LoopbackCluster(1);
+        await cluster.StartAllAsync();
+        await using var client = Client(cluster);
+        await using var group = await client.JoinAsync("g");
+        using var over = new CancellationTokenSource(Limit);
+        List<Task> receipts = [];
+        int read = 0;
+        static byte[] Payload(int number) => [.. Enumerable.Repeat((byte)number, 400 + (number % 7 * 300))];
+        void SendNext() => receipts.Add(group.SendAsync(Payload(receipts.Count)));
+        void Take(MessageInPlace message)
+        {
+            Assert.True(message.Payload.SequenceEqual(Payload(read)), $"message {read}");
+            if (receipts.Count < Count) SendNext();
+            if (++read == Count) over.Cancel();
+        }
+
+        while (receipts.Count < OnTheirWay) SendNext();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await group.ReadInPlaceAsync(Take, over.Token).CountAsync());
+
+        Assert.Equal(Count, read);
+        await Task.WhenAll(receipts).WaitAsync(Limit);
+    }
+
     [Fact]
     public async Task Where_only_the_daemons_own_socket_is_there_the_session_goes_on_over_it()
     {

@@ -1,6 +1,3 @@
-using Membership.Grpc.Messages;
-using Membership.V1;
-
 namespace Membership.Client;
 
 /// <summary>The messages that came in one event behind its first (GroupMessage.following in group.proto). Each becomes an object only when it is read, so that few are alive at a collection.</summary>
@@ -21,13 +18,9 @@ internal struct FollowingMessages(GroupUpdate.Message first, byte[] fields, int 
     /// <summary>The next one, where there is one.</summary>
     public GroupUpdate.Message Next()
     {
-        var reader = new WireReader(fields.AsSpan(_at));
-        while (reader.Next() && reader.Field != GroupMessage.FollowingFieldNumber)
-        {
-            // Protobuf lets other fields stand between them.
-        }
-        int size = reader.Bytes.Length;
-        _at = fields.Length - reader.Left;
+        ReadOnlySpan<byte> rest = fields.AsSpan(_at);
+        int size = MessageRun.TakeFollowing(ref rest).Length;
+        _at = fields.Length - rest.Length;
         _read++;
         var position = first.Position with { Index = first.Position.Index + _read };
         return new GroupUpdate.Message(first.Sender, fields.AsMemory(_at - size, size), position, first.Level, first.Counter + _read, first.ViewNumber, first.DeliveredAtNs)

@@ -122,6 +122,12 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
+    /// <summary>Null: the group was left.</summary>
+    public ProcessGroup? Find(uint handle)
+    {
+        lock (_gate) return _groups.GetValueOrDefault(handle);
+    }
+
     public void Forget(ProcessGroup group)
     {
         lock (_gate) _groups.Remove(group.Handle);

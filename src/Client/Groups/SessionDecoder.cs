@@ -46,11 +46,10 @@ internal sealed class SessionDecoder
     private Member _sender;
     private byte[] _senderBytes = [];
 
-    /// <summary>A message with a copy of its payload, the handle of its group, and the messages that follow it.</summary>
-    public GroupUpdate.Message Message(in SessionEvent happened, out uint handle, out FollowingMessages following)
+    /// <summary>A message and those that follow it.</summary>
+    public MessageRun Messages(in SessionEvent happened)
     {
-        handle = 0;
-        uint index = 0;
+        uint handle = 0, index = 0;
         int count = 0, begin = 0, end = 0;   // of those that follow
         ulong counter = 0, seq = 0, view = 0;
         var level = DeliveryLevel.Unspecified;
@@ -73,13 +72,8 @@ internal sealed class SessionDecoder
                 case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, happened.Body.Length - fields.Left); break;
             }
         }
-        var message = new GroupUpdate.Message(sender, Payloads.Copy(payload), new OrderPosition(_messageRing, seq, index), level, counter, view, happened.Time)
-        {
-            StreamPosition = happened.Position,
-            Size = (uint)payload.Length,
-        };
-        following = count == 0 ? default : new FollowingMessages(message, happened.Body[begin..end].ToArray(), count);
-        return message;
+        var head = new MessageHead(sender, new OrderPosition(_messageRing, seq, index), level, counter, view, happened.Time, happened.Position);
+        return new MessageRun(handle, head, payload, happened.Body[begin..end], 1 + count);
     }
 
     /// <summary>The receipt of a delivered message, and for how many more it stands; null: this one tells of a failure.</summary>
