@@ -7,7 +7,7 @@
 # corosync-rr is corosync as shipped (SCHED_RR 99), corosync the same with "system { sched_rr: no }"; both with knet, aes256 and
 # sha256. corosync-udpu is the unencrypted udpu transport without SCHED_RR. membership is ./membershipd with its defaults, measured on
 # the raw ring; membership-cpg is the same measured in a closed process group by one client at each daemon, as corosync's library is.
-# With -native behind it, the daemon is the one that packaging/debian/build.sh has compiled; the client stays the same.
+# Its clients read messages in place; those of membership-cpg-copies get an object for each. With -native behind the name, daemon and client are those that packaging/debian/build.sh has compiled.
 # The systems take turns: each round starts one, measures every case, stops it, goes on to the next. Only ratios inside one run
 # count. Results: DIR/rows.jsonl (one object per case and round) and a markdown table on standard output.
 #
@@ -25,8 +25,8 @@ root=$(cd "$here/../.." && pwd)
 . "$here/../lib/builds.sh"
 
 NODES=3
-WINDOW_MESSAGES=2048
-WINDOW_BYTES=$((1024 * 1024))
+WINDOW_MESSAGES=4096
+WINDOW_BYTES=$((2 * 1024 * 1024))
 STEADY_RATE=1000
 rounds= seconds=2 sizes=64,1024,65536 systems= paced=no warmup=3 out= before=
 
@@ -47,7 +47,7 @@ done
 if [ -n "$before" ] && [ "$systems$paced" != no ]; then echo "run.sh: --before compares builds; --systems and --paced compare systems" >&2; exit 64; fi
 netns_require nsenter unshare jq
 
-launched=$MEMBERSHIPD
+launched_daemon=$MEMBERSHIPD launched_client=$MBR
 if [ -n "$before" ]; then
     rounds=${rounds:-11} systems=membership-cpg
     builds_find "$before"
@@ -127,6 +127,7 @@ membership_client() {
     local node=$1 what=(ring)
     shift
     [[ $system == membership-cpg* ]] && what=(cpg --members $NODES --group "$kind-$size-$round" --timeout 30s)
+    [[ $system == *-copies* ]] && what+=(--copies)
     "$MBR" bench "${what[@]}" --json --socket "$work/n$node.sock" --warmup "${warmup}s" "$@" | jq -c --argjson node "$node" '
         def latency: if . == null then { count: 0, p50: 0, p99: 0, p999: 0 } else { count, p50, p99, p999: .p99_9 } end;
         { node: $node, size, outstanding, seconds, sent, cuts, messages_per_second: .delivered_per_s, megabytes_per_second: .mb_per_s,
@@ -181,9 +182,9 @@ for ((round = 1; round <= rounds; round++)); do
     if [ -n "$before" ]; then systems=$(printf 'membership-cpg-%s,' $(builds_order $round)); fi
     for system in ${systems//,/ }; do
         family=${system%%-*}
-        MEMBERSHIPD=$launched
+        MEMBERSHIPD=$launched_daemon MBR=$launched_client
         [ -n "$before" ] && builds_use "${system##*-}"
-        [[ $system == *-native ]] && MEMBERSHIPD=$root/.build/native/membershipd/membershipd
+        [[ $system == *-native ]] && MEMBERSHIPD=$root/.build/native/membershipd/membershipd MBR=$root/.build/native/mbr/mbr
         "${family}_start" "$system"
         for size in ${sizes//,/ }; do
             run_case $round "$system" one "$size"

@@ -47,7 +47,8 @@ internal static class BenchCommand
         var load = new Load("Messages not yet delivered to this member itself", "Messages a second");
         var stalled = new Option<int>("--stalled") { Description = "Let so many further members join here that never read, to see what they cost the others.", HelpName = "N" };
         var receiveOnly = new Option<bool>("--receive-only") { Description = "Send nothing; measure what the other members send." };
-        foreach (var option in (ReadOnlySpan<Option>)[group, members, .. load.Options, stalled, receiveOnly])
+        var copies = new Option<bool>("--copies") { Description = "Read each message as an object of its own (default: where it lies, as corosync's library gives it)." };
+        foreach (var option in (ReadOnlySpan<Option>)[group, members, .. load.Options, stalled, receiveOnly, copies])
             command.Options.Add(option);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -55,6 +56,7 @@ internal static class BenchCommand
             {
                 Members = Values.Within(parse, members, 1, MembersMax),
                 Stalled = Values.Within(parse, stalled, 0, StalledMax),
+                Copies = parse.GetValue(copies),
             };
             return await RunAsync(context, options, parse.GetRequiredValue(group), cancellationToken);
         });

@@ -31,4 +31,7 @@ internal sealed record BenchOptions(
 
     /// <summary>Of a group: further members at the same daemon, each with a connection of its own, that join before the warm-up and never read.</summary>
     public int Stalled { get; init; }
+
+    /// <summary>Of a group: read each message as an object of its own, not in place.</summary>
+    public bool Copies { get; init; }
 }

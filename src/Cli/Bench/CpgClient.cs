@@ -8,11 +8,13 @@ namespace Membership.Cli.Bench;
 /// <param name="tally">Measures what is read.</param>
 internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchTally tally) : BenchClient(options, tally)
 {
-    /// <summary>So many own deliveries make room for the sender at once, even while more are at hand.</summary>
-    private const int SettleAtOnce = 32;
-
     private readonly BenchOptions _options = options;
     private readonly Queue<Task<GroupReceipt>> _receipts = new();   // of the sender; they come in its order
+
+    /// <summary>So many own deliveries make room for the sender at once, while more are on their way.</summary>
+    private readonly int _settleAtOnce = Math.Clamp(options.Outstanding / 16, 1, 32);
+
+    private int _unsettled;   // own messages that came since the sender was told
     private ulong _view;
 
     /// <summary>Waits until every message sent was delivered here or has failed.</summary>
@@ -40,24 +42,20 @@ internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchT
 
     protected override async Task ReadAsync(CancellationToken cancellationToken)
     {
-        await using var updates = group.ReadAllAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
-        uint settled = 0;   // one above the last own message that came
-        var waiting = 0;    // own messages that came since the sender was told
-        while (true)
+        var updates = _options.Copies ? group.ReadAllAsync(cancellationToken) : group.ReadInPlaceAsync(message => Take(message.Payload), cancellationToken);
+        await foreach (var update in updates)
         {
-            var move = updates.MoveNextAsync();
-            if (waiting > 0 && (waiting == SettleAtOnce || !move.IsCompleted))
-            {
-                Window.Settle(settled);
-                waiting = 0;
-            }
-            if (!await move) return;
-            if (updates.Current is GroupUpdate.MembersChanged change) Take(change);
-            if (updates.Current is not GroupUpdate.Message message || !BenchStamp.TryRead(message.Payload.Span, out var stamp)) continue;
-            if (Tally.Take(stamp, message.Payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next)) continue;
-            settled = Math.Max(settled, next);
-            waiting++;
+            if (update is GroupUpdate.Message message) Take(message.Payload.Span);
+            else if (update is GroupUpdate.MembersChanged change) Take(change);
         }
+    }
+
+    private void Take(ReadOnlySpan<byte> payload)
+    {
+        if (!BenchStamp.TryRead(payload, out var stamp) || Tally.Take(stamp, payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next)) return;
+        if (++_unsettled < _settleAtOnce && next != Sent) return;
+        _unsettled = 0;
+        Window.Settle(next);
     }
 
     private void Take(GroupUpdate.MembersChanged change)
