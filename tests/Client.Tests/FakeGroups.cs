@@ -71,6 +71,12 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
     }
 
+    /// <summary>The one session gets these in one response, whatever its window.</summary>
+    public void SayAtOnce(params GroupEvent[] said)
+    {
+        lock (_gate) _sessions.Single().Out.Writer.TryWrite(new GroupResponse { Events = { said } });
+    }
+
     /// <summary>Cuts every session off, as for a client that does not read.</summary>
     public void CutAll()
     {

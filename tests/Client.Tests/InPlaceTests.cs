@@ -49,6 +49,26 @@ public sealed class InPlaceTests
     }
 
     [Fact]
+    public async Task A_message_does_not_overtake_a_change_of_the_same_response()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var client = daemon.Client();
+        await using var group = await client.JoinAsync("orders");
+        using var limit = new CancellationTokenSource(Patience);
+        await using var updates = group.ReadInPlaceAsync(message => _seen.Add(Text(message)), limit.Token).GetAsyncEnumerator();
+        Assert.True(await updates.MoveNextAsync());
+        var next = updates.MoveNextAsync().AsTask();
+        static GroupEvent Change(ulong position) => new() { Position = position, Membership = new GroupMembership { Handle = 1, View = new View() } };
+
+        daemon.Groups.SayAtOnce(new GroupEvent { Position = 20, Message = Run("before") }, Change(21), new GroupEvent { Position = 22, Message = Run("behind") }, Change(23));
+
+        Assert.True(await next);
+        Assert.Equal(["before"], _seen);
+        Assert.True(await updates.MoveNextAsync());
+        Assert.Equal(["before", "behind"], _seen);
+    }
+
+    [Fact]
     public async Task What_a_handler_throws_ends_the_loop_and_the_next_one_begins_behind_that_message()
     {
         await using var daemon = await FakeDaemon.StartAsync();
