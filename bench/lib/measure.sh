@@ -2,6 +2,7 @@
 #
 #   measure_cpu_ms PID...   user and system time of these processes so far, all threads, in milliseconds
 #   measure_user_ms         user time of the whole machine so far, in milliseconds
+#   measure_stolen_ms       time so far that the host of a virtual machine gave its processors to others, in milliseconds
 #   measure_wait_quiet      waits, for a while, until others leave the processors alone
 #   measure_machine         one line about the hardware and the kernel
 
@@ -23,6 +24,12 @@ measure_user_ms() {
     local fields
     read -ra fields < /proc/stat
     echo $(((fields[1] + fields[2]) * MEASURE_TICK_MS))
+}
+
+measure_stolen_ms() {
+    local fields
+    read -ra fields < /proc/stat
+    echo $((fields[8] * MEASURE_TICK_MS))
 }
 
 measure_wait_quiet() {

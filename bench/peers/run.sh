@@ -178,6 +178,7 @@ run_case() {
 if [[ $systems == *corosync* ]]; then gcc -O2 -Wall -Wextra -std=gnu11 -o "$work/cpgload" "$here/cpgload.c" -lcpg; fi
 netns_up $NODES
 echo "logs and rows: $out" >&2
+stolen=$(measure_stolen_ms) began=$SECONDS
 for ((round = 1; round <= rounds; round++)); do
     if [ -n "$before" ]; then systems=$(printf 'membership-cpg-%s,' $(builds_order $round)); fi
     for system in ${systems//,/ }; do
@@ -207,6 +208,6 @@ if [ -n "$before" ]; then
     jq -c -f "$here/results.jq" "$rows" | builds_judge "$rounds"
     exit
 fi
-echo "$(measure_machine), MTU 1500, $NODES nodes, $rounds rounds of $seconds s, $(corosync -v | sed -n "1s/.*version '\(.*\)'.*/corosync \1/p")"
+echo "$(measure_machine), MTU 1500, $NODES nodes, $rounds rounds of $seconds s, $(corosync -v | sed -n "1s/.*version '\(.*\)'.*/corosync \1/p"); the host took $((($(measure_stolen_ms) - stolen) / (10 * $(nproc) * (SECONDS - began)))) % of the processors' time"
 echo
 jq -rs -f "$here/table.jq" "$rows"
