@@ -53,6 +53,9 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
+    /// <summary>A copy of what is to be sent. Only a lane gives rented memory back, so a client that cannot have one rents none.</summary>
+    public ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> payload) => lanes is null ? Payloads.Copy(payload) : Payloads.Rent(payload);
+
     /// <summary>Takes a message of a group. Throws a definite <see cref="GroupSendException"/> when it cannot be sent.</summary>
     /// <remarks>Without the session's lock, which whoever hands out what came holds for as many messages at a time.</remarks>
     public void Send(ProcessGroup group, PendingSend send)
