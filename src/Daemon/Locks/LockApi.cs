@@ -50,6 +50,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var reading = ReadAsync(session, program, requestStream, lane, ends.Token).OrStopped();
         var isInOrder = false;
+        var patience = EndMax;
         try
         {
             var writing = program.WriteAllAsync(responseStream, context.CancellationToken);
@@ -57,12 +58,17 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             isInOrder = reading.IsCompletedSuccessfully;
             if (program.End is { } why) throw LockErrors.Lost(why);
         }
+        catch (RpcException verdict) when (verdict.StatusCode != StatusCode.Cancelled)
+        {
+            patience = TimeSpan.Zero;   // nothing says that its process ends, and it hears this only afterwards: what it asks until then is lost
+            throw;
+        }
         finally
         {
             _feed.Remove(session);
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (isInOrder || await IsOverAsync(context.GetUnixPeer()?.ProcessId ?? 0))
+            if (isInOrder || await IsOverAsync(context.GetUnixPeer()?.ProcessId ?? 0, patience))
                 await _host.ActAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isInOrder), CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a ring that has stopped holds nothing
         }
     }
@@ -137,12 +143,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     }
 
     /// <summary>A program that died beside its daemon acts no more. Of all others only the end of their time is known.</summary>
-    private async Task<bool> IsOverAsync(int process)
+    private async Task<bool> IsOverAsync(int process, TimeSpan patience)
     {
         if (process == 0) return false;
         for (var began = _time.GetTimestamp(); !ProcessLife.IsOver(process); await Task.Delay(EndPause, _time))
         {
-            if (_time.GetElapsedTime(began) > EndMax) return false;
+            if (_time.GetElapsedTime(began) >= patience) return false;
         }
 
         return true;

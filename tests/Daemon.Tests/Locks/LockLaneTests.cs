@@ -31,6 +31,22 @@ public sealed class LockLaneTests
         else Assert.True(Stopwatch.GetElapsedTime(asked) > run, $"another program has the lock after {Stopwatch.GetElapsedTime(asked)}; its holder had {run}");
     }
 
+    /// <summary>The daemon's clock for pauses stands still here: the call would never end if it looked for the end of a process first. What a program asks meanwhile nobody hears.</summary>
+    [Theory]
+    [InlineData(false, StatusCode.Aborted)]
+    [InlineData(true, StatusCode.InvalidArgument)]
+    public async Task A_program_hears_at_once_that_the_daemon_has_ended_its_session(bool resumesNone, StatusCode code)
+    {
+        await using var daemons = await TestDaemons.StartAsync(1, time: new HandTime());
+        using var channel = daemons[0].Connect();
+        using var call = new LockService.LockServiceClient(channel).Hold();
+        await using var lane = await TakeAsync(daemons[0], call);
+
+        if (resumesNone) await lane.WriteAsync(new HoldRequest { Resume = new LockResume { Session = "none" } });
+
+        Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(() => EndOfAsync(call))).StatusCode);
+    }
+
     private static async Task<TestLane> TakeAsync(TestDaemon daemon, AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
     {
         Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
