@@ -60,6 +60,12 @@ public sealed record MembershipClientOptions
     /// <summary>A lock that was given back stays with this program until somebody else asks for it, so that taking it again costs no message. Default true.</summary>
     public bool KeepsLocks { get; set; } = true;
 
+    /// <summary>
+    /// A program that takes one lock after the other from a daemon of its machine stays on its processor for so long while it waits for the next, as long as answers come that soon. Default 0.3 ms, at most 10 ms.
+    /// Zero: it always sleeps, which saves that processor time and takes a third longer.
+    /// </summary>
+    public TimeSpan LockPollMax { get; set; } = TimeSpan.FromMicroseconds(300);
+
     /// <summary>Group messages on their way, of all groups together; sending waits at this bound. Default 4096, at least 1.</summary>
     public int GroupOutstandingMax { get; set; } = 4096;
 
@@ -94,6 +100,7 @@ public sealed record MembershipClientOptions
         if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan) mistakes.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
         if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan) mistakes.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
         if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax) mistakes.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
+        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollLimit) mistakes.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollLimit}.");
         if (GroupOutstandingMax < 1) mistakes.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
         if (GroupOutstandingBytesMax < 1) mistakes.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
         if (GroupWindowBytes < GroupWindowBytesMin) mistakes.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
@@ -102,6 +109,7 @@ public sealed record MembershipClientOptions
 
     private const int ProgramNameBytesMax = 64;
     private const int GroupWindowBytesMin = 64 * 1024;
+    private static readonly TimeSpan LockPollLimit = TimeSpan.FromMilliseconds(10);
 
     private static void CheckPositive(List<string> mistakes, string name, TimeSpan value)
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -36,6 +37,7 @@ internal sealed class Lane : IDisposable
     private int _lastLength;   // of a response, with what stands before it
     private byte[] _out = new byte[4096];
     private int _outLength;
+    private int _writer;   // the thread that wrote last, since the reading one last waited
 
     private Lane(Socket socket)
     {
@@ -43,6 +45,9 @@ internal sealed class Lane : IDisposable
         _socket.Blocking = false;
         _socket.SendBufferSize = SendBytes;
     }
+
+    /// <summary>Null: the thread that reads always sleeps until something comes.</summary>
+    public AnswerPoll? Poll { get; set; }
 
     /// <summary>Takes the lane that the daemon has offered; null: it cannot be reached from here.</summary>
     /// <param name="place">Of the daemon.</param>
@@ -73,7 +78,7 @@ internal sealed class Lane : IDisposable
         request.WriteTo(_out.AsSpan(_outLength + LengthBytes, size));
         _outLength = length;
         if (othersFollow && length < BufferBytes) return ValueTask.CompletedTask;
-        _outLength = 0;
+        (_outLength, _writer) = (0, Environment.CurrentManagedThreadId);
         int sent = Send(_out.AsSpan(0, length));
         return sent == length ? ValueTask.CompletedTask : new ValueTask(Task.Run(() => SendRest(sent, length)));
     }
@@ -152,12 +157,16 @@ internal sealed class Lane : IDisposable
 
     private int Receive(Span<byte> into)
     {
+        long began = Stopwatch.GetTimestamp();   // what is spent here is real time, whatever clock the program has given
+        Poll?.Begin(Interlocked.Exchange(ref _writer, 0) == Environment.CurrentManagedThreadId);
         while (true)
         {
-            _socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
+            if (Poll?.GoesOn(Stopwatch.GetElapsedTime(began)) == true) Thread.Yield();
+            else _socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
             int count = _socket.Receive(into, SocketFlags.None, out var error);
-            if (error == SocketError.Success) return count;
-            if (error != SocketError.WouldBlock) return 0;
+            if (error == SocketError.WouldBlock) continue;
+            Poll?.End(Stopwatch.GetElapsedTime(began));
+            return error == SocketError.Success ? count : 0;
         }
     }
 

@@ -88,6 +88,7 @@ internal sealed class LockCall
                     _hasWay.TrySetResult();
                     _session.OnOpened(this);
                     if (_lane is not { } lane) continue;
+                    if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);   // the only processor is needed for the answer
                     using var reading = new LaneReader(lane, response => new Taken(null, _session.Take(this, HoldResponse.Parser.ParseFrom(response))), _options.TimeProvider);
                     await reading.RunAsync().ConfigureAwait(false);   // after its end the call says why
                 }
@@ -112,7 +113,7 @@ internal sealed class LockCall
         {
             if (_lanes is not null) await _hasWay.Task.ConfigureAwait(false);
             var asked = 0L;
-            Task<bool>? arrival = null;
+            using var nextAsk = _options.TimeProvider.CreateTimer(static call => ((LockCall)call!).Wake(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);   // given in the same line
             while (true)
             {
                 var untilAsk = _session.UntilAsk(this, asked);
@@ -130,9 +131,9 @@ internal sealed class LockCall
                     continue;
                 }
 
-                if (arrival is null or { IsCompleted: true }) arrival = _outbox.Reader.WaitToReadAsync().AsTask();
-                await ((Task)arrival).WaitAsync(untilAsk, _options.TimeProvider).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (arrival.IsCompletedSuccessfully && !await arrival.ConfigureAwait(false)) break;
+                // A timer drops the part of a millisecond, and would be due again and again until that has passed.
+                if (untilAsk != Timeout.InfiniteTimeSpan) nextAsk.Change(TimeSpan.FromMilliseconds(Math.Ceiling(untilAsk.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
+                if (!await _outbox.Reader.WaitToReadAsync().ConfigureAwait(false)) break;
             }
 
             if (_isDropped) return;

@@ -212,27 +212,25 @@ public sealed class LockClient : IAsyncDisposable
 
     private async Task<HeldLock?> TryAsync(LockWish wish, CancellationToken cancellationToken) => (await TakeAsync([wish with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
 
-    private async Task<IReadOnlyList<HeldLock>> WaitAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken) =>
-        (await TakeAsync(wishes, cancellationToken).ConfigureAwait(false))!;   // only who does not wait gets nothing
+    private Task<IReadOnlyList<HeldLock>> WaitAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken) => TakeAsync(wishes, cancellationToken)!;   // only who does not wait gets nothing
 
     private async Task<IReadOnlyList<HeldLock>?> TakeAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
     {
         foreach (var wish in wishes) CheckName(wish.Name);
         cancellationToken.ThrowIfCancellationRequested();
-        var names = string.Join(", ", wishes.Select(static wish => wish.Name));
         var started = _options.TimeProvider.GetTimestamp();
         Reconnect? reconnect = null;
         var unreached = 0;   // daemons in a row
         while (true)
         {
             var session = Session();
-            var outcome = await AskAsync(session, wishes, names, cancellationToken).ConfigureAwait(false);
+            var outcome = await (wishes[0].NoWait ? AskInTimeAsync(session, wishes, cancellationToken) : session.AcquireAsync(wishes, cancellationToken)).ConfigureAwait(false);
             if (outcome.Held is { } held) return held;
             if (outcome.Refused is { } refused)
             {
                 if (refused.Reason == LockRefusal.Busy && wishes[0].NoWait) return null;
                 if (refused.Reason == LockRefusal.Deadlock && wishes.Count > 1) continue;   // the loss of a node has parted the question: all of it anew
-                throw Failure(names, refused);
+                throw Failure(Names(wishes), refused);
             }
 
             if (session.Failure is not { } failure || failure.Word == ServerWords.LocksLost) continue;   // the next session asks anew
@@ -246,9 +244,10 @@ public sealed class LockClient : IAsyncDisposable
         }
     }
 
-    private async Task<LockOutcome> AskAsync(LockSession session, IReadOnlyList<LockWish> wishes, string names, CancellationToken cancellationToken)
+    private static string Names(IReadOnlyList<LockWish> wishes) => string.Join(", ", wishes.Select(static wish => wish.Name));
+
+    private async Task<LockOutcome> AskInTimeAsync(LockSession session, IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
     {
-        if (!wishes[0].NoWait) return await session.AcquireAsync(wishes, cancellationToken).ConfigureAwait(false);
         using var limit = new CancellationTokenSource(_options.CallTimeout, _options.TimeProvider);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
@@ -257,7 +256,7 @@ public sealed class LockClient : IAsyncDisposable
         }
         catch (OperationCanceledException slow) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {names}: no answer came within {_options.CallTimeout.TotalMilliseconds} ms. ListAsync says what holds locks up.", slow);
+            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {Names(wishes)}: no answer came within {_options.CallTimeout.TotalMilliseconds} ms. ListAsync says what holds locks up.", slow);
         }
     }
 

@@ -87,7 +87,7 @@ internal sealed partial class LockSession
                 foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);
                 foreach (var (request, entry) in _locks)
                 {
-                    if (!found.Contains(request)) Send(Question(new SortedDictionary<ulong, AskedLock> { [request] = entry }));
+                    if (!found.Contains(request)) Send(Question([(request, entry)]));
                     else if (entry.IsWanted) SendUse(request);
                     if (entry.IsWritten) Write(request, entry);
                 }

@@ -63,38 +63,38 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>Asks for locks and waits until it has all. Refused one of them, or cancelled: it wants none of them any more, and gives back those that come nevertheless.</summary>
     public async Task<LockOutcome> AcquireAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
     {
-        SortedDictionary<ulong, AskedLock> wanted = [];
+        var wanted = new (ulong Request, AskedLock Entry)[wishes.Count];
         lock (_gate)
         {
             if (_isOver) return default;
             if (wishes is [var only] && TakeKept(only) is { } kept) return new LockOutcome([kept], null);
             if (wishes[0].FirstOfWork > 0) Use(wishes[0].FirstOfWork);
-            foreach (var wish in wishes)
+            for (var i = 0; i < wanted.Length; i++)
             {
+                var wish = i == 0 ? wishes[0] : wishes[i] with { FirstOfWork = wanted[0].Request };
                 if (_kept.TryGetValue((wish.Name, wish.Mode), out var own)) GiveBack(own);   // else it would wait for itself
-                var isFurther = wanted.Count > 0;
-                _locks[++_lastRequest] = wanted[_lastRequest] = new AskedLock(isFurther ? wish with { FirstOfWork = wanted.Keys.First() } : wish);
+                wanted[i] = (++_lastRequest, _locks[_lastRequest] = new AskedLock(wish));
             }
         }
 
         Send(Question(wanted));
         try
         {
-            foreach (var entry in wanted.Values)
+            foreach (var (_, entry) in wanted)
             {
                 var (isGranted, refused) = await entry.Answer.WaitAsync(cancellationToken).ConfigureAwait(false);
                 if (isGranted) continue;
-                GiveBack(wanted.Keys);
+                GiveBack(wanted.Select(static one => one.Request));
                 return new LockOutcome(null, refused);
             }
         }
         catch (OperationCanceledException)
         {
-            GiveBack(wanted.Keys);
+            GiveBack(wanted.Select(static one => one.Request));
             throw;
         }
 
-        return new LockOutcome([.. wanted.Values.Select(static entry => entry.Holder!)], null);   // nobody else can give them back
+        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.Holder!), null);   // nobody else can give them back
     }
 
     public void Release(ulong request, HeldLock held)
@@ -331,19 +331,13 @@ internal sealed partial class LockSession : IAsyncDisposable
         SendUse(firstOfWork);
     }
 
-    private HoldRequest Question(SortedDictionary<ulong, AskedLock> wanted)
+    private HoldRequest Question((ulong Request, AskedLock Entry)[] wanted) =>
+        wanted is [var only] ? new HoldRequest { Acquire = Asked(only) } : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { wanted.Select(Asked) } } };
+
+    private LockAcquire Asked((ulong Request, AskedLock Entry) one)
     {
-        var asked = wanted.Select(entry => new LockAcquire
-        {
-            Request = entry.Key,
-            Name = entry.Value.Wish.Name,
-            Mode = entry.Value.Wish.Mode,
-            NoWait = entry.Value.Wish.NoWait,
-            Keeps = Keeps(entry.Value.Wish),
-            Slots = (uint)entry.Value.Wish.Slots,
-            Besides = entry.Value.Wish.FirstOfWork,
-        }).ToList();
-        return asked is [var only] ? new HoldRequest { Acquire = only } : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { asked } } };
+        var wish = one.Entry.Wish;
+        return new LockAcquire { Request = one.Request, Name = wish.Name, Mode = wish.Mode, NoWait = wish.NoWait, Keeps = Keeps(wish), Slots = (uint)wish.Slots, Besides = wish.FirstOfWork };
     }
 
     private void Refuse(LockRefused refused)
