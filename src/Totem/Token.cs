@@ -14,7 +14,7 @@ internal sealed class Token
     /// <summary>Largest token in bytes.</summary>
     public const int BytesMax = HeaderBytes + (RequestsMax * RequestBytes);
 
-    private const int HeaderBytes = 76;
+    private const int HeaderBytes = 75;
     private const int RequestBytes = 10;
 
     private readonly SeqRange[] _requests = new SeqRange[RequestsMax];

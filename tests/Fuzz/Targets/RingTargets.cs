@@ -59,7 +59,7 @@ internal sealed class TokenTarget : Target
         yield return new Seed("one-request", Write(1));
         yield return new Seed("full", Write(Token.RequestsMax));
         byte[] many = [.. Write(Token.RequestsMax), .. new byte[10]];
-        many[74] = Token.RequestsMax + 1;
+        many[73] = Token.RequestsMax + 1;
         yield return new Seed("one-too-many", many);
     }
 
@@ -73,9 +73,9 @@ internal sealed class TokenTarget : Target
             return 0;
         }
 
-        if (input.Length < 75) return 1;
-        if (input[74] > Token.RequestsMax) return 2;
-        return input.Length != 75 + (10 * input[74]) ? 3 : 4;
+        if (input.Length < 74) return 1;
+        if (input[73] > Token.RequestsMax) return 2;
+        return input.Length != 74 + (10 * input[73]) ? 3 : 4;
     }
 
     private static byte[] Write(int requests)
