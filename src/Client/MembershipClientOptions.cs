@@ -62,7 +62,7 @@ public sealed record MembershipClientOptions
 
     /// <summary>
     /// A program that takes one lock after the other from a daemon of its machine stays on its processor for so long while it waits for the next, as long as answers come that soon. Default 0.3 ms, at most 10 ms.
-    /// Zero: it always sleeps, which saves that processor time and takes a third longer.
+    /// Zero: it always sleeps, which saves that processor time and takes longer.
     /// </summary>
     public TimeSpan LockPollMax { get; set; } = TimeSpan.FromMicroseconds(300);
 
