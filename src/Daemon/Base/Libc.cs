@@ -50,13 +50,14 @@ internal static unsafe partial class Libc
     public const int ClockThreadProcessorTime = 3;
 
     public const short PollIn = 0x1;
-    public const short PollOut = 0x4;
     public const short PollErr = 0x8;
-    public const short PollRdHup = 0x2000;
 
     public const uint EpollIn = 0x1;
+    public const uint EpollOut = 0x4;
+    public const uint EpollRdHup = 0x2000;
     public const uint EpollOneShot = 1u << 30;
     public const int EpollAdd = 1;
+    public const int EpollRemove = 2;
     public const int EpollChange = 3;
     public const int EpollCloseOnExec = 0x80000;
 

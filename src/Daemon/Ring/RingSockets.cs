@@ -12,6 +12,7 @@ internal sealed class RingSockets : IRingPorts
     private readonly RingPeer _self;
     private NodeTable _nodes;
     private int _clientsPlace;
+    private int _tripwiresPlace;
 
     public RingSockets(NodeTable nodes, RingHostOptions options, InjectedFaults? faults)
     {
@@ -19,7 +20,7 @@ internal sealed class RingSockets : IRingPorts
         _self = options.Peers.First(peer => peer.Node == options.Self);
         _io = new DatagramIo(nodes, options, faults);
         _tripwires = new Tripwires(_io.Books, nodes.Position(options.Self), nodes.Count, options.TripwireRetry, options.BindRetry);
-        _poll = new PollSet(2 + _io.Books.Count + _tripwires.DescriptorsMax);
+        _poll = new PollSet(3 + _io.Books.Count);
     }
 
     public IReadOnlyList<LinkCounters> Counters => _io.Counters;
@@ -39,8 +40,8 @@ internal sealed class RingSockets : IRingPorts
         _poll.Clear();
         var place = _poll.Add(wake, Libc.PollIn);
         _clientsPlace = _poll.Add(_clients.Descriptor, Libc.PollIn);
+        _tripwiresPlace = _poll.Add(_tripwires.Descriptor, Libc.PollIn);
         _io.AddTo(_poll);
-        _tripwires.AddTo(_poll);
         _poll.Wait(nanoseconds);
         return _poll.Returned(place) != 0;
     }
@@ -62,7 +63,7 @@ internal sealed class RingSockets : IRingPorts
 
     public void ReceiveWaiting(IDatagramReader reader) => _io.ReceiveWaiting(reader);
 
-    public NodeSet CollectClosed(Instant now) => _tripwires.Collect(_poll, now);
+    public NodeSet CollectClosed(Instant now) => _poll.Returned(_tripwiresPlace) != 0 ? _tripwires.Collect(now) : NodeSet.Empty;
 
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) => _io.Transmit(link, targets, datagrams, segmentBytes);
 

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Ring;
 /// dies its kernel closes them, and the neighbours know within a millisecond that something happened.
 /// </summary>
 /// <remarks>
-/// Ring thread only, all descriptors are part of the loop's one wait. A broken connection is a hint (anybody could forge a reset), never a verdict.
+/// Ring thread only, all descriptors are behind one in the loop's wait. A broken connection is a hint (anybody could forge a reset), never a verdict.
 /// Connections to nodes that are no longer neighbours are kept while they last: closing them would alarm a healthy peer.
 /// Limits: one outgoing and one accepted connection per configured node, within room for as many nodes as there can be; a newer accepted one replaces the older, others are closed at once.
 /// </remarks>
@@ -16,7 +16,7 @@ internal sealed unsafe class Tripwires : IDisposable
 {
     private const int Backlog = 16;
 
-    private const int NotWaitedOn = -1;
+    private const uint Breaks = Libc.EpollIn | Libc.EpollRdHup;
 
     /// <summary>Without traffic the other kernel is asked after this time, and so many questions in a row without an answer break the connection: a machine that is gone has none left after 7 s.</summary>
     private const int KeepAliveSeconds = 4;
@@ -30,6 +30,7 @@ internal sealed unsafe class Tripwires : IDisposable
     private readonly TimeSpan _retry;
     private readonly TimeSpan _bindRetry;
     private readonly Listener[] _listeners;
+    private readonly Epoll _epoll = new(LinkId.Max + (2 * NodeTable.Max));   // all that can be open
     private Outgoing[] _outgoing = NoneOutgoing();
     private Accepted[] _accepted = NoneAccepted();
     private int _self;
@@ -56,8 +57,8 @@ internal sealed unsafe class Tripwires : IDisposable
         Established,
     }
 
-    /// <summary>Descriptors that can be open at most, however many nodes are configured later.</summary>
-    public int DescriptorsMax => _listeners.Length + (2 * NodeTable.Max);
+    /// <summary>Can be read from when there is something to <see cref="Collect"/>.</summary>
+    public int Descriptor => _epoll.Descriptor;
 
     /// <summary>Nodes with an established connection of either direction, for status and tests.</summary>
     public NodeSet Established
@@ -123,7 +124,7 @@ internal sealed unsafe class Tripwires : IDisposable
     public void OnTick(Instant now, IDatagramReader reader)
     {
         if (now >= _nextListen) Listen(now, reader);
-        if (now >= _acceptAgain) _acceptAgain = Instant.Never;
+        if (now >= _acceptAgain) WatchListeners(now);
         foreach (var position in _neighbours)
         {
             ref var wire = ref _outgoing[position];
@@ -133,37 +134,20 @@ internal sealed unsafe class Tripwires : IDisposable
         }
     }
 
-    /// <summary>Adds what is open to what the turn waits on.</summary>
-    public void AddTo(PollSet poll)
+    /// <summary>Looks at what has happened; the answer is whose established connection broke.</summary>
+    public NodeSet Collect(Instant now)
     {
-        for (var i = 0; i < _listeners.Length; i++)
-        {
-            ref var listener = ref _listeners[i];
-            listener.Place = listener.Descriptor >= 0 && _acceptAgain == Instant.Never ? poll.Add(listener.Descriptor, Libc.PollIn) : NotWaitedOn;
-        }
-
-        for (var i = 0; i < _nodes; i++)
-        {
-            if (_accepted[i].Descriptor >= 0) _accepted[i].Place = poll.Add(_accepted[i].Descriptor, Libc.PollIn | Libc.PollRdHup);
-            if (_outgoing[i].Descriptor < 0) continue;
-            var events = _outgoing[i].Stage is Stage.Connecting ? Libc.PollOut : (short)(Libc.PollIn | Libc.PollRdHup);
-            _outgoing[i].Place = poll.Add(_outgoing[i].Descriptor, events);
-        }
-    }
-
-    /// <summary>Looks at what the wait found; the answer is whose established connection broke.</summary>
-    public NodeSet Collect(PollSet poll, Instant now)
-    {
+        var ready = _epoll.Look();
         var broken = NodeSet.Empty;
         for (var i = 0; i < _nodes; i++)
         {
-            if (_accepted[i].Descriptor >= 0 && poll.Returned(_accepted[i].Place) != 0)
+            if (ready.Contains(_accepted[i].Descriptor))
             {
                 Close(ref _accepted[i].Descriptor);
                 if (_accepted[i].Owner != AddressBook.Nobody) broken = broken.With(_accepted[i].Owner);
             }
 
-            if (_outgoing[i].Descriptor < 0 || poll.Returned(_outgoing[i].Place) == 0) continue;
+            if (!ready.Contains(_outgoing[i].Descriptor)) continue;
             if (_outgoing[i].Stage is Stage.Connecting)
             {
                 FinishConnecting(i);
@@ -176,10 +160,10 @@ internal sealed unsafe class Tripwires : IDisposable
             broken = broken.With(i);
         }
 
-        // Last: a slot filled here was not part of the wait that is being looked at.
+        // Last: what is accepted here may get the number of a descriptor that was ready and is closed.
         for (var link = 0; link < _listeners.Length; link++)
         {
-            if (_listeners[link].Place != NotWaitedOn && poll.Returned(_listeners[link].Place) != 0) Accept(link, now);
+            if (ready.Contains(_listeners[link].Descriptor)) Accept(link, now);
         }
 
         return broken;
@@ -194,6 +178,8 @@ internal sealed unsafe class Tripwires : IDisposable
             Close(ref _outgoing[i].Descriptor);
             Close(ref _accepted[i].Descriptor);
         }
+
+        _epoll.Dispose();
     }
 
     /// <summary>Opens the listeners that are not open; a failed one is tried again, and told about once per errno.</summary>
@@ -210,11 +196,24 @@ internal sealed unsafe class Tripwires : IDisposable
                 reader.OnFact(new RingHostFact.NoTripwires(new LinkId((byte)link), _books[link][_self].ToString(), errno));
             listener.Errno = errno;
         }
+
+        WatchListeners(now);
     }
 
-    private static void Close(ref int descriptor)
+    private void WatchListeners(Instant now)
     {
-        if (descriptor >= 0) _ = Libc.Close(descriptor);
+        _acceptAgain = Instant.Never;
+        foreach (var listener in _listeners)
+        {
+            if (listener.Descriptor >= 0 && !_epoll.TryWatch(listener.Descriptor, Libc.EpollIn)) _acceptAgain = now + _retry;
+        }
+    }
+
+    private void Close(ref int descriptor)
+    {
+        if (descriptor < 0) return;
+        _epoll.Forget(descriptor);
+        _ = Libc.Close(descriptor);
         descriptor = -1;
     }
 
@@ -239,15 +238,18 @@ internal sealed unsafe class Tripwires : IDisposable
             var descriptor = Libc.Accept(_listeners[link].Descriptor, name, &length, Libc.SockNonblockCloexec);
             if (descriptor < 0)
             {
+                if (Libc.Errno == Libc.Eagain) return;
+
                 // Out of descriptors, say: the caller stays in the queue and the listener stays ready, so waiting on it now would spin.
-                if (Libc.Errno != Libc.Eagain) _acceptAgain = now + _retry;
+                _epoll.Forget(_listeners[link].Descriptor);
+                _acceptAgain = now + _retry;
                 return;
             }
 
             var isPeer = WireAddress.TryRead(new ReadOnlySpan<byte>(name, (int)length), out var source)
                 & _books[link].TryOwnerOfAddress(source, out var owner);
             var slot = isPeer ? SlotFor(owner) : AddressBook.Nobody;
-            if (slot == AddressBook.Nobody)
+            if (slot == AddressBook.Nobody || !_epoll.TryWatch(descriptor, Breaks))
             {
                 Close(ref descriptor);
                 continue;
@@ -297,7 +299,8 @@ internal sealed unsafe class Tripwires : IDisposable
         var own = stackalloc byte[Libc.AddressBytes];
         (book[_self] with { Port = 0 }).Write(new Span<byte>(own, Libc.AddressBytes));
         var isBound = Libc.Bind(wire.Descriptor, own, (uint)book[_self].Length) == 0;
-        if (!isBound || (Libc.Connect(wire.Descriptor, book.Native(position), (uint)book[position].Length) != 0 && Libc.Errno != Libc.Einprogress))
+        var hasBegun = isBound && (Libc.Connect(wire.Descriptor, book.Native(position), (uint)book[position].Length) == 0 || Libc.Errno == Libc.Einprogress);
+        if (!hasBegun || !_epoll.TryWatch(wire.Descriptor, Libc.EpollOut))
         {
             Close(ref wire.Descriptor);
             return;
@@ -319,7 +322,7 @@ internal sealed unsafe class Tripwires : IDisposable
     private void FinishConnecting(int position)
     {
         ref var wire = ref _outgoing[position];
-        if (Libc.Get(wire.Descriptor, Libc.SolSocket, Libc.SoError) == 0)
+        if (Libc.Get(wire.Descriptor, Libc.SolSocket, Libc.SoError) == 0 && _epoll.TryWatch(wire.Descriptor, Breaks))
         {
             wire.Stage = Stage.Established;
             return;
@@ -339,7 +342,6 @@ internal sealed unsafe class Tripwires : IDisposable
     private struct Listener
     {
         public int Descriptor;
-        public int Place;
         public int Errno;
     }
 
@@ -347,7 +349,6 @@ internal sealed unsafe class Tripwires : IDisposable
     private struct Outgoing
     {
         public int Descriptor;
-        public int Place;
         public Stage Stage;
         public int Attempts;
         public Instant Next;
@@ -357,7 +358,6 @@ internal sealed unsafe class Tripwires : IDisposable
     private struct Accepted
     {
         public int Descriptor;
-        public int Place;
         public int Owner;
     }
 }

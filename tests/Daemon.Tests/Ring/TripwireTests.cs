@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Membership.Daemon.Base;
 using Membership.Daemon.Ring;
 using Membership.Links;
 
@@ -76,6 +77,17 @@ public sealed class TripwireTests
     }
 
     [Fact]
+    public void A_tripwire_that_stands_wakes_nobody()
+    {
+        using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
+        using var two = new End("127.0.0.1", "127.0.0.2", self: 1, one);
+        one.Wires.SetNeighbours(default, NodeSet.Of(1));
+        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty && !two.Wires.Established.IsEmpty, () => two.Turn(one));
+
+        Assert.Equal((false, false), (one.IsReady(), two.IsReady()));
+    }
+
+    [Fact]
     public void A_stranger_is_closed_at_once_and_a_byte_closes_a_tripwire()
     {
         using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
@@ -119,7 +131,7 @@ public sealed class TripwireTests
     private sealed class End : IDatagramReader, IDisposable
     {
         private readonly AddressBook[] _books;
-        private readonly PollSet _poll = new(64);
+        private readonly PollSet _poll = new(1);
         private bool _isDisposed;
 
         public End(string first, string second, int self, End? other = null)
@@ -146,9 +158,18 @@ public sealed class TripwireTests
         {
             Wires.OnTick(Now, this);
             _poll.Clear();
-            Wires.AddTo(_poll);
+            var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(1_000_000);
-            return Wires.Collect(_poll, Now);
+            return _poll.Returned(place) != 0 ? Wires.Collect(Now) : NodeSet.Empty;
+        }
+
+        /// <summary>The loop would be woken at once.</summary>
+        public bool IsReady()
+        {
+            _poll.Clear();
+            var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
+            _poll.Wait(0);
+            return _poll.Returned(place) != 0;
         }
 
         public NodeSet Turn(End other)
