@@ -202,7 +202,7 @@ public class PowerTests
     }
 
     [Fact]
-    public async Task The_end_of_the_lease_kills_an_agent_in_the_middle()
+    public async Task The_end_of_the_lease_kills_an_agent_in_the_middle_and_says_of_a_waiting_order_that_it_did_nothing()
     {
         await using var keeper = await KeeperRun.StartAsync();
         await using var daemon = await keeper.GreetAsync();
@@ -212,10 +212,14 @@ public class PowerTests
 
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
         await BeginsAsync(device, "off 1");
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
+        Assert.True(await daemon.Link.SendAsync(Command(3, PowerAction.Status, null, [device.Plug("1")]) with { Node = "n3" }, CancellationToken.None));
+        await AnswerAsync(daemon, 3);   // so the second order has come
         keeper.Lease.Write(0);
 
-        var answer = await daemon.SeeAsync<KeeperEvent.Powered>();
+        var (answer, waiting) = (await AnswerAsync(daemon, 1), await AnswerAsync(daemon, 2));
         Assert.Equal((PowerState.Unknown, "was ended in the middle: this node's lease is over"), (answer.State, answer.Reason));
+        Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (waiting.State, waiting.Reason));
         Assert.Empty(keeper.Marked());
         Assert.True(device.IsOn("1"));
     }

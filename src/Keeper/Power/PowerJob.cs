@@ -4,6 +4,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Power;
 
+/// <summary>Why an order ends, as sentences for the operator. Only the order knows whether a device may have heard of it by then.</summary>
+internal sealed record StopReason(string BeforeBegin, string AfterBegin)
+{
+    public StopReason(string either)
+        : this(either, either)
+    {
+    }
+}
+
 /// <summary>One order about the power of one machine, from its first question to its answer.</summary>
 /// <param name="from">Whoever gave it.</param>
 internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<KeeperEvent> from)
@@ -11,7 +20,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
     /// <summary>Who hurries waits no longer for other levels when one has said "on".</summary>
     private static readonly TimeSpan OthersMax = TimeSpan.FromSeconds(2);
 
-    private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<StopReason> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile AgentPrograms? _programs;
 
@@ -23,8 +32,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
     public Task Ended => _ended.Task;
 
     /// <summary>Ends it at once, whatever it is doing. Any thread; waits for nobody.</summary>
-    /// <param name="reason">A sentence for the operator.</param>
-    public void Stop(string reason)
+    public void Stop(StopReason reason)
     {
         _stopped.TrySetResult(reason);
         Interlocked.MemoryBarrier();   // either this sees the programs, or they see that it is over
@@ -44,10 +52,9 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
             var programs = new AgentPrograms(directory, run, children);
             _programs = programs;
             Interlocked.MemoryBarrier();
-            if (_stopped.Task.IsCompleted) programs.End();
             try
             {
-                return await DoAsync(programs);
+                return _stopped.Task.IsCompleted ? Nothing((await _stopped.Task).BeforeBegin) : await DoAsync(programs);
             }
             finally
             {
@@ -76,7 +83,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         var state = command.Action == PowerAction.Status ? await AskAsync([.. command.Levels.Select(Begin)]) : await SwitchAsync(Begin);
         List<FenceAgent> answered = [.. asked.Where(static device => device.Said.Length > 0)];
         programs.End();   // slower ones, and whoever was being asked when it was stopped: nobody may rely on their word
-        if (_stopped.Task.IsCompleted) return Nothing(await _stopped.Task);
+        if (_stopped.Task.IsCompleted) return Nothing((await _stopped.Task).AfterBegin);
         var silent = string.Join("; ", answered.Where(static device => device.State == PowerState.Unknown).Select(static device => device.Said));
         return new KeeperEvent.Powered(command.Number, state, answered.Count == 0 ? "no device is known that cuts its power" : string.Join("; ", answered.Select(static device => device.Said)), silent.Length == 0 ? null : silent);
     }

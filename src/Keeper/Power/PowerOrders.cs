@@ -10,6 +10,8 @@ internal sealed class PowerOrders
     /// <summary>At the same time; one more is refused.</summary>
     private const int OrdersMax = 64;
 
+    private static readonly StopReason LeaseIsOver = new("nothing was done: this node's lease is over", "was ended in the middle: this node's lease is over");
+
     private readonly string _directory;
     private readonly LeaseWatch _lease;
     private readonly Children _children;
@@ -45,10 +47,10 @@ internal sealed class PowerOrders
         var order = new PowerJob(command, from);
         if (!TryAdd(order, out var earlier, out var run)) return;
         // Nobody waits for the answer to a question when the machine is to be switched.
-        if (command.Action != PowerAction.Status) Stop(each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status, "the question gave way to an order to switch this machine");
+        if (command.Action != PowerAction.Status) Stop(each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status, new StopReason("the question gave way to an order to switch this machine"));
         _lease.Wake();
         // Looked at when its end is watched for: an end in between is seen by one of the two.
-        if (!IsCovered(order)) order.Stop("nothing was done: this node's lease is over");
+        if (!IsCovered(order)) order.Stop(LeaseIsOver);
         var answer = await order.RunAsync(earlier, _directory, run, _children);
         Remove(order);
         if (command.Action != PowerAction.Status || answer.Silent is not null) _log.Say($"power of {command.Node}: {command.Action}: {answer.State}: {answer.Reason}");
@@ -56,12 +58,12 @@ internal sealed class PowerOrders
     }
 
     /// <summary>Nobody hears the answers any more. What the cluster ordered goes on as long as the lease does.</summary>
-    public void Lose(ChannelWriter<KeeperEvent> from) => Stop(order => order.From == from && order.Command.Breaks is null, "who asked is gone");
+    public void Lose(ChannelWriter<KeeperEvent> from) => Stop(order => order.From == from && order.Command.Breaks is null, new StopReason("who asked is gone"));
 
     /// <summary>The keeper ends.</summary>
     public Task EndAsync()
     {
-        Stop(static _ => true, "the keeper ends");
+        Stop(static _ => true, new StopReason("the keeper ends"));
         lock (_gate) return Task.WhenAll(_running.Select(static order => order.Ended));
     }
 
@@ -93,12 +95,13 @@ internal sealed class PowerOrders
     private bool IsCovered(PowerJob order) => order.Command.Breaks is not { } breaks || _lease.Lasts(breaks);
 
     /// <summary>Of the thread that watches the lease.</summary>
-    private void LetGo() => Stop(order => !IsCovered(order), "was ended in the middle: this node's lease is over");
+    private void LetGo() => Stop(order => !IsCovered(order), LeaseIsOver);
 
-    private void Stop(Func<PowerJob, bool> which, string reason)
+    private void Stop(Func<PowerJob, bool> which, StopReason reason)
     {
         List<PowerJob> found;
         lock (_gate) found = [.. _running.Where(which)];
+        found.Reverse();   // those that wait first: the end of an earlier one would let them begin
         foreach (var order in found) order.Stop(reason);
     }
 }
