@@ -302,35 +302,6 @@ internal sealed record WitnessConfiguration(
     public string Address => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }
 
-/// <summary>What the page shows beside metrics and health.</summary>
-internal enum PageShows
-{
-    /// <summary>No picture of the cluster.</summary>
-    Nothing,
-
-    /// <summary>Names and states.</summary>
-    Names,
-
-    /// <summary>All sentences too; some quote the last line of a program, which may hold a secret.</summary>
-    Reasons,
-}
-
-/// <summary>Where clients reach the daemon.</summary>
-/// <param name="Socket">Unix socket, absolute; null = the daemon's default.</param>
-/// <param name="Tcp">Network and port for remote clients, as written; null = none.</param>
-/// <param name="Page">Address of the HTTP page with metrics and health; null = none.</param>
-internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? Page)
-{
-    /// <summary>What whoever reaches the page may see of the cluster.</summary>
-    public PageShows PageShows { get; init; }
-
-    /// <summary>Certificate, key and authorities of the TCP listener.</summary>
-    public required TlsFiles Tls { get; init; }
-
-    /// <summary>Who has which role, in the order of the file.</summary>
-    public required IReadOnlyList<RoleGrant> Roles { get; init; }
-}
-
 /// <summary>Where measurements go, beside the page.</summary>
 /// <param name="Otlp">Collector that metrics and traces are sent to; null = none.</param>
 /// <param name="Protocol">How it is spoken to.</param>
