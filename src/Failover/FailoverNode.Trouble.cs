@@ -1,14 +1,15 @@
+using Membership.Links;
+
 namespace Membership.Failover;
 
 /// <content>What the keeper of this machine has, and what does not simply run. And what it could not start, and could now.</content>
 public sealed partial class FailoverNode
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(2);
-
     private readonly SortedDictionary<string, Operation.Troubled> _troubles = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _owedTroubles = new(StringComparer.Ordinal);   // the others have not heard of them in this view
     private readonly SortedSet<string> _possible = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _rounds = new(StringComparer.Ordinal);   // how often something was tried again after it had failed everywhere
+    private readonly RetrySchedule _retries = new();
+    private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
 
     /// <summary>The keeper has it, and it does not simply run. <see cref="OnStarted"/> says when it does.</summary>
     public void OnTroubled(Operation.Troubled troubled)
@@ -48,19 +49,9 @@ public sealed partial class FailoverNode
         }
     }
 
-    /// <summary>What failed everywhere is tried again after pauses that grow, until it has run for long or an operator acts.</summary>
-    private TimeSpan PauseOf(string name)
+    private void ScheduleRetries(Instant now)
     {
-        var pause = FirstPause * Math.Pow(2, _rounds.GetValueOrDefault(name));
-        return pause < ResourceSpec.RetryAfterMax ? pause : ResourceSpec.RetryAfterMax;
-    }
-
-    /// <summary>Before it is applied. Each member counts, for any may be the one that measures the next pause.</summary>
-    private void CountRound(Operation operation)
-    {
-        if (operation is Operation.Act act) _rounds.Remove(act.Name);
-        if (operation is not Operation.Forgive forgive || _table.Find(forgive.Name) is not { } entry || entry.StartNumber != forgive.StartNumber) return;
-        if (entry.Phase == Phase.Running) _rounds.Remove(forgive.Name);
-        else _rounds[forgive.Name] = _rounds.GetValueOrDefault(forgive.Name) + 1;
+        if (_isLive) _retries.Observe(now, _table);
+        _nextRetry = _isLive && _table.Members.Keys.First() == _self ? _retries.Next : Instant.Never;
     }
 }

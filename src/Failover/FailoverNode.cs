@@ -103,7 +103,7 @@ public sealed partial class FailoverNode : ISmallTable
     public IReadOnlyCollection<NodeId> GoneForGood => _table.GoneForGood;
 
     /// <summary>When <see cref="OnTick"/> is next due.</summary>
-    public Instant NextDeadline => _reminders.Next < _nextErrand ? _reminders.Next : _nextErrand;
+    public Instant NextDeadline => new(Math.Min(_reminders.Next.Nanoseconds, Math.Min(_nextErrand.Nanoseconds, _nextRetry.Nanoseconds)));
 
     /// <summary>These probes fail on this machine now, and no others.</summary>
     public void OnProbes(IReadOnlyList<string> failed, IFailoverEffects effects)
@@ -118,6 +118,7 @@ public sealed partial class FailoverNode : ISmallTable
     {
         if (now < NextDeadline) return;
         foreach (var word in _reminders.Take(now)) Say(word, effects);
+        if (now >= _nextRetry) foreach (var retry in _retries.Take(now)) Say(retry, effects);
         _hasChanged = true;
     }
 
@@ -144,6 +145,7 @@ public sealed partial class FailoverNode : ISmallTable
         TryAgain(effects);
         LookAtPower(now, effects);
         _reminders.Want(now, Wanted());
+        ScheduleRetries(now);
         State = Describe();
         effects.ResourcesChanged(State);
     }
@@ -182,7 +184,7 @@ public sealed partial class FailoverNode : ISmallTable
         _place = _table.Now = place;
         if (Operation.Read(operation) is { } understood)
         {
-            CountRound(understood);
+            _retries.Apply(understood, _table);
             var isOwnShot = IsOwn(_table.Power.Shot);
             _table.Apply(sender, understood);
             if (isOwnShot && _table.Power.Shot is null) _begunShot = null;
@@ -281,10 +283,8 @@ public sealed partial class FailoverNode : ISmallTable
             // The owner measures how long a dearer node has been there.
             if (runsHere && _table.MayGoBack(entry)) yield return (new Operation.FailbackDue(name, entry.StartNumber), spec.FailbackAfter);
 
-            // Failures that have nothing to do with each other must not add up over months, and nothing stays down for ever because all nodes had a bad minute.
-            if (entry.Failures.Count == 0) continue;
-            if (runsHere) yield return (new Operation.Forgive(name, entry.StartNumber), ResourceSpec.SteadyAfter);
-            else if (isFirst && _table.Placements[name].HasFailed) yield return (new Operation.Forgive(name, entry.StartNumber), PauseOf(name));
+            // Failures that have nothing to do with each other must not add up over months.
+            if (runsHere && entry.Failures.Count > 0) yield return (new Operation.Forgive(name, entry.StartNumber), ResourceSpec.SteadyAfter);
         }
     }
 }
