@@ -166,7 +166,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
             }
 
             _ended.Remove(start.Name);
-            holding.Begin(Task.WhenAll([.. older.Select(each => each.Life), Task.Delay(PauseBefore(start.Name))]), isAdopted: false);
+            holding.Begin(Task.WhenAll([.. older.Select(each => each.Life), Task.Delay(_restarts.PauseBefore(start.Name))]), isAdopted: false);
             lease.Wake();
         }
         catch (ResourceException e)
@@ -249,6 +249,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
     {
         _ended.Remove(name);
         _latest.Remove(name);
+        _restarts.Reset(name);
     }
 
     private void TellEnd(KeptResource ended) =>
