@@ -103,4 +103,17 @@ public enum PowerAction
 /// <param name="Parameters">By the names that the agent's metadata gives them.</param>
 /// <param name="SecretFile">What the agent is to take as <c>password</c>; null: it needs none.</param>
 /// <param name="TimeoutMs">All that one order does with it takes no longer, in milliseconds: the agent is ended then, and has failed.</param>
-public sealed record PowerDevice(string Agent, IReadOnlyDictionary<string, string> Parameters, string? SecretFile, long TimeoutMs);
+public sealed record PowerDevice(string Agent, IReadOnlyDictionary<string, string> Parameters, string? SecretFile, long TimeoutMs)
+{
+    /// <summary>Further parameters whose values the keeper reads from files: the path of each, by parameter name.</summary>
+    public IReadOnlyDictionary<string, string>? SecretFiles { get; init; }
+
+    /// <summary>Names of those <see cref="Parameters"/> whose values are masked in the agent's output.</summary>
+    public IReadOnlyList<string>? SecretParameters { get; init; }
+
+    /// <summary>Names of those <see cref="Parameters"/> that are left out of a status query, because they would falsify the answer.</summary>
+    public IReadOnlyList<string>? NotForStatus { get; init; }
+
+    /// <summary>Why the agent must not be run, so that the device's state is always unknown; null for a usable device.</summary>
+    public string? Refusal { get; init; }
+}

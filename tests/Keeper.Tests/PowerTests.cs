@@ -148,7 +148,7 @@ public class PowerTests
         Assert.All(
             [
                 "plug 1) does not say whether it gives power: its status ended with exit code 1 and said: Unable to connect/login",
-                "plug 2) does not say whether it gives power: its status took longer than it may, which is 500 ms",
+                "plug 2) does not say whether it gives power: its status timed out (off_within is 500ms;",
                 "there is no program fence_of_nobody on this machine. Debian has it in the package fence-agents",
                 "ended with exit code 2 and said: the interpreter has not found its file",
                 "python9",
@@ -180,7 +180,7 @@ public class PowerTests
         var answer = await DoAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 8000)]);
 
         Assert.Equal(PowerState.Off, answer.State);
-        Assert.Contains("its off took longer than it may", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains("its off timed out (off_within is 8s;", answer.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.Marked());
     }
 

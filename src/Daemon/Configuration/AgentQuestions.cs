@@ -25,13 +25,15 @@ internal static class AgentQuestions
         return agents.Zip(answers).ToDictionary(static each => each.First, static each => each.Second, StringComparer.Ordinal);
     }
 
-    private static async Task<AgentAnswer> AskAsync(string agent, TimeSpan timeout)
+    /// <summary>The answer of one agent, which is killed after <paramref name="timeout"/>.</summary>
+    public static async Task<AgentAnswer> AskAsync(string agent, TimeSpan timeout)
     {
         if (Folders.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(File.Exists) is not { } program) return new AgentAnswer(false, null, "is not there");
         var start = new ProcessStartInfo(program, ["-o", "metadata"]) { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = "/" };
         start.Environment.Clear();
         start.Environment["PATH"] = string.Join(':', Folders);
         start.Environment["LC_ALL"] = "C.UTF-8";
+        start.Environment["PYTHONWARNINGS"] = "ignore";   // the last line of standard error is quoted as the reason for a failure
         using var limit = new CancellationTokenSource(timeout);
         try
         {

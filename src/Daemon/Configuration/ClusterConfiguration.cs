@@ -130,7 +130,7 @@ internal sealed record ClusterConfiguration
 
     /// <summary>What this file says of the power of the other machines.</summary>
     public PowerPlan PowerPlan(NodeId self) => new(
-        [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.OffWithin, node.Fence[0].Any(static device => device.StaysOff)) { Devices = EffectiveFence.Text(node) })],
+        [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.OffWithin, node.StaysOff) { Devices = EffectiveFence.Text(node) })],
         Fencing.Delay, Fencing.ForLocks);
 
     /// <summary>The same with the devices, watchdogs and delays that another file says: they are no part of what nodes agree on.</summary>
@@ -160,17 +160,12 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
     /// <summary>The longest that an order to its devices may take: those of one level work side by side, the levels one after the other.</summary>
     public TimeSpan OffWithin => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
+    /// <summary>Whether it stays off after fencing. <c>after: off</c> on any device applies to the node, whichever level fences it.</summary>
+    public bool StaysOff => Fence.Any(static level => level.Any(static device => device.StaysOff));
+
     /// <summary>What resets it when its keeper does not feed it any more; null: nothing.</summary>
     public WatchdogConfiguration? Watchdog { get; init; }
 }
-
-/// <summary>A device that cuts the power of a machine.</summary>
-/// <param name="Agent">Program that speaks to it, as <c>fence_ipmilan</c>.</param>
-/// <param name="Parameters">By the names that the agent's metadata gives them.</param>
-/// <param name="SecretFile">With its password, absolute; null: it needs none.</param>
-/// <param name="OffWithin">All that one order asks of it, off and status together, has to end in this time.</param>
-/// <param name="StaysOff">The machine is not switched on again by itself.</param>
-internal sealed record FenceDevice(string Agent, IReadOnlyDictionary<string, string> Parameters, string? SecretFile, TimeSpan OffWithin, bool StaysOff);
 
 /// <summary>A watchdog of a machine.</summary>
 /// <param name="Device">Its path.</param>

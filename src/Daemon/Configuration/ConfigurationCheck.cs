@@ -85,7 +85,8 @@ internal static class ConfigurationCheck
         if (result.Configuration is not { } configuration) return result;
         var warnings = new List<Mistake>(result.Warnings);
         var mistakes = new List<Mistake>(result.Mistakes);
-        foreach (var file in configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).Select(static device => device.SecretFile).OfType<string>().Distinct())
+        foreach (var file in configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level)
+            .SelectMany(static device => device.SecretFiles.Values.Append(device.SecretFile)).OfType<string>().Distinct())
         {
             try
             {

@@ -11,6 +11,11 @@ internal sealed partial class ConfigurationReader
 
     private const string FenceRemedy = "Write for example fence: { agent: fence_ipmilan, ip: 10.0.9.11, username: ha, secret_file: ipmi.secret }.";
 
+    private const string NoParameterName = "is not the name of a parameter: letters, digits, underscores and dashes. Rename it.";
+
+    /// <summary>A key of the device only where its value is a map: as a plain value it has always been passed to the agent.</summary>
+    private const string SecretFilesKey = "secret_files";
+
     private static readonly TimeSpan OffWithin = TimeSpan.FromSeconds(10);
 
     /// <summary>What the file says of a device itself; every other word goes to the agent.</summary>
@@ -72,9 +77,36 @@ internal sealed partial class ConfigurationReader
         var agent = ReadAgent(map);
         var parameters = ReadParameters(map, (YamlMap)item);   // a map, as just seen
         var secret = map.File("secret_file", _directory, "Write the password alone into a file of mode 0600 beside this one, and name it.");
-        CheckAgent(map, agent, parameters);
-        return new FenceDevice(agent, parameters, secret, map.Duration("off_within", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10), OffWithin), map.Choice("after", false, ("on", false), ("off", true)));
+        var offWithin = map.Duration("off_within", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10), OffWithin);
+        var device = new FenceDevice(agent, parameters, secret, offWithin, map.Choice("after", false, ("on", false), ("off", true)))
+        {
+            HasOffWithin = map.Find("off_within") is not null,
+            Source = (path, item.Line, item.Column),
+        };
+        if (map.Find(SecretFilesKey) is YamlMap files) device = device with { SecretFiles = ReadSecretFiles(map, files, device) };
+        CheckAgent(map, device);
+        return device;
     }
+
+    private SortedDictionary<string, string> ReadSecretFiles(MapBinder map, YamlMap written, FenceDevice device)
+    {
+        const string Remedy = "Write the secret alone into a file of mode 0600, and name it: secret_files: { community: snmp.secret }.";
+        string[] names = [.. written.Entries.Select(static entry => entry.Key.Text)];
+        var entries = new MapBinder(written, map.PathOf(SecretFilesKey), _mistakes, names);
+        SortedDictionary<string, string> files = new(StringComparer.Ordinal);
+        foreach (var name in names.Distinct())
+        {
+            var isRefused = FenceAgents.FalseOffCase(name) is not null || (RefusedParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
+            var isRepeated = device.Provides(name) || files.Keys.Any(other => FenceAgents.IsSameParameter(other, name));
+            if (!IsParameterName(name)) entries.Add(name, NoParameterName);
+            else if (isRefused) entries.Add(name, "is not a secret, and cannot be set for a fence device. Delete it.");
+            else if (isRepeated) entries.Add(name, "is already set for this device. Delete one of the two.");
+            else if (entries.File(name, _directory, Remedy) is { } file) files[name] = file;
+        }
+        return files;
+    }
+
+    private static bool IsParameterName(string name) => name.Length > 0 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
 
     private static string ReadAgent(MapBinder map)
     {
@@ -104,9 +136,9 @@ internal sealed partial class ConfigurationReader
         foreach (var (key, value) in written.Entries.Where(static entry => !DeviceWords.Contains(entry.Key.Text)))
         {
             var path = map.PathOf(key.Text);
-            var isName = key.Text.Length > 0 && key.Text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
+            if (key.Text == SecretFilesKey && value is YamlMap) continue;
             if (RefusedParameters.TryGetValue(key.Text, out var why)) _mistakes.Add(key, path, why);
-            else if (!isName) _mistakes.Add(key, path, "is not the name of a parameter: letters, digits, underscores and dashes. Rename it.");
+            else if (!IsParameterName(key.Text)) _mistakes.Add(key, path, NoParameterName);
             else if (map.Scalar(value, path, "a text", "Write one value.") is not { } text) continue;
             else if (!IsPassable(text) || text.AsSpan().ContainsAny('\n', '\r')) _mistakes.Add(value, path, "has a character that no agent can be given. Delete it.");
             else parameters.TryAdd(key.Text, text);   // a second one is a mistake already told

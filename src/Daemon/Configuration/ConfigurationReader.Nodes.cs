@@ -30,7 +30,7 @@ internal sealed partial class ConfigurationReader
             if (file.Map(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map) nodes.Add(ReadNode(map));
         }
         CheckTogether(file, nodes, self);
-        return [.. nodes.OrderBy(n => n.Id)];
+        return SharedDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
     }
 
     private NodeConfiguration ReadNode(MapBinder map)

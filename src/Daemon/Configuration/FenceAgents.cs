@@ -39,11 +39,41 @@ internal static class FenceAgents
     /// <summary>All that cut the power, for whoever mistyped one.</summary>
     public static IEnumerable<string> Names => PowerAgents;
 
-    /// <summary>Is what a parameter has nobody's business? Only <c>password</c> can come from a file of its own.</summary>
-    public static bool IsSecret(string parameter) =>
-        SecretParameters.Any(word => parameter.EndsWith(word, StringComparison.Ordinal));
+    /// <summary>The canonical spelling of a parameter name: agents take dashes and underscores as the same.</summary>
+    public static string Normalize(string parameter) => parameter.Replace('-', '_');
 
-    private static readonly string[] SecretParameters = ["passwd", "password", "secret", "secret_key", "apikey", "api_key", "token", "token_value", "hexadecimal_kg", "community"];
+    /// <summary>Whether two names mean the same parameter to an agent.</summary>
+    public static bool IsSameParameter(string one, string other) => Normalize(one) == Normalize(other);
+
+    /// <summary>Whether the value of a parameter must never be shown.</summary>
+    public static bool IsSecret(string parameter) =>
+        SecretParameters.Any(word => Normalize(parameter).EndsWith(word, StringComparison.OrdinalIgnoreCase));
+
+    private static readonly string[] SecretParameters =
+    [
+        "passwd", "password", "passphrase", "secret", "secret_key", "secret_access_key", "apikey", "api_key", "token", "token_value",
+        "hexadecimal_kg", "community",
+    ];
+
+    /// <summary>The parameter in which most agents take their secret.</summary>
+    public const string Password = "password";
+
+    /// <summary>The parameter that <c>secret_file</c> stands for with this agent.</summary>
+    public static string MainSecret(string agent) => Path.GetFileName(agent) switch
+    {
+        "fence_aws" or "fence_aliyun" => "secret_key",
+        "fence_ecloud" or "fence_ibm_vpc" => "apikey",
+        "fence_ibm_powervs" => "token",
+        _ => Password,
+    };
+
+    /// <summary>When a parameter makes an agent report "off" for a node that may still run; null for a harmless parameter.</summary>
+    public static string? FalseOffCase(string parameter) => Normalize(parameter) switch
+    {
+        "missing_as_off" => "when the plug is mistyped or missing",
+        "network_fencing" => "as soon as the network is blocked, while the node still runs and writes to its disks",
+        _ => null,
+    };
 
     /// <summary>Debian's package with an agent.</summary>
     public static string PackageOf(string agent) => agent is "fence_virt" or "fence_xvm" ? "fence-virt" : "fence-agents";

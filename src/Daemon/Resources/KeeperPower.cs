@@ -70,7 +70,21 @@ internal sealed class KeeperPower(TimeProvider time)
     /// <param name="until">On the clock of <see cref="LeasePage.Now"/>.</param>
     /// <param name="breaks">Of the lease by which the cluster gives it; null: it needs none.</param>
     public static KeeperCommand.Power Order(NodeConfiguration machine, PowerAction action, long until, long? breaks) => new(
-        0, machine.Name, action, [.. machine.Fence.Select(static level => level.Select(static device => new PowerDevice(device.Agent, device.Parameters, device.SecretFile, (long)device.OffWithin.TotalMilliseconds)).ToList())], until, breaks);
+        0, machine.Name, action, [.. machine.Fence.Select(static level => level.Select(DeviceOf).ToList())], until, breaks);
+
+    private static PowerDevice DeviceOf(FenceDevice device)
+    {
+        var files = new Dictionary<string, string>(device.SecretFiles);
+        if (device.SecretFile is { } file) files[device.SecretFileParameter] = file;
+        files.Remove(FenceAgents.Password, out var password);   // has a field of its own, which older keepers know
+        return new PowerDevice(device.Agent, device.Parameters, password, (long)device.OffWithin.TotalMilliseconds)
+        {
+            SecretFiles = files,
+            SecretParameters = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret)],
+            NotForStatus = [.. device.Parameters.Keys.Where(static name => FenceAgents.FalseOffCase(name) is not null)],
+            Refusal = device.IsAmbiguous ? "it is configured for more than one node, so it might power off the wrong one" : null,
+        };
+    }
 
     /// <summary>Has it done, and waits for the answer as long as the order lasts.</summary>
     public async Task<PowerReport> AskAsync(KeeperCommand.Power order, CancellationToken cancellationToken)

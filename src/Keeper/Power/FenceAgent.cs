@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 
@@ -7,12 +6,14 @@ namespace Membership.Keeper.Power;
 
 /// <summary>One device as long as an order lasts, through its agent: a program that reads NAME=VALUE lines, as ClusterLabs' fence agents do.</summary>
 /// <param name="until">When its time is over, on the clock of <see cref="LeasePage.Now"/>.</param>
-internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPrograms programs)
+internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms programs)
 {
     /// <summary>What a status that says "off" ends with.</summary>
     private const int OffCode = 2;
 
-    private const string Hint = "Please use '-h' for usage";
+    /// <summary>Agents that run ipmitool, which waits 10 s for a BMC that ignores its query for cipher suites.</summary>
+    private static readonly string[] IpmiAgents =
+        ["fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_ilo3", "fence_ilo4", "fence_ilo5", "fence_imm"];
 
     private static readonly string[] Places = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
@@ -49,8 +50,8 @@ internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPr
         var action = on ? "on" : "off";
         try
         {
-            var (how, text) = await RunAsync(action, SwitchLimit(Left));
-            _deed = $"its {action} {Outcome(how, text)}";
+            var (how, output) = await RunAsync(action, SwitchLimit(Left));
+            _deed = $"its {action} {Outcome(how, output)}";
         }
         catch (ResourceException e)
         {
@@ -65,12 +66,12 @@ internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPr
         try
         {
             var began = TimeProvider.System.GetTimestamp();
-            var (how, text) = await RunAsync("status", Left);
+            var (how, output) = await RunAsync("status", Left);
             _answersIn = TimeProvider.System.GetElapsedTime(began);
             if (programs.IsOver) return false;   // it was killed
             // A script with a mistake, or one without its interpreter's files, ends with 2 as well.
-            State = how?.ExitCode == OffCode && SaysOff().IsMatch(text) ? PowerState.Off : how is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
-            Tell(State == PowerState.Unknown ? $"does not say whether it gives power: its status {Outcome(how, text)}" : $"says {(State == PowerState.Off ? "off" : "on")}");
+            State = how?.ExitCode == OffCode && output.ReportsOff ? PowerState.Off : how is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
+            Tell(StatusText(how, output));
             return State == PowerState.Unknown && how is not null;
         }
         catch (ResourceException e)
@@ -82,35 +83,64 @@ internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPr
 
     private void Tell(string what) => Said = $"{_name} {what}{(_deed is null ? "" : $" ({_deed})")}";
 
-    private string Outcome(ExitStatus? how, string text) =>
-        $"{(how is { } ended ? ended.ToString() : $"took longer than it may, which is {device.TimeoutMs} ms for all that is done with it")}{(LastWords(text) is { Length: > 0 } words ? $" and said: {words}" : "")}";
+    /// <summary>Also points out an agent that does not follow the interface, so that a test finds it while the node is still on.</summary>
+    private string StatusText(ExitStatus? how, AgentOutput output) => State switch
+    {
+        PowerState.Off => "says off",
+        PowerState.On when output.ReportsOn => "says on",
+        PowerState.On when output.ReportsOff => $"says on by exit code 0, but printed \"Status: OFF\": off needs exit code {OffCode}",
+        PowerState.On => $"says on, but printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffCode}",
+        _ when how?.ExitCode == OffCode => $"did not print the line \"Status: OFF\", which is required: its status {Outcome(how, output)}",
+        _ => $"does not say whether it gives power: its status {Outcome(how, output)}",
+    };
+
+    private string Outcome(ExitStatus? how, AgentOutput output) =>
+        $"{how?.ToString() ?? TimedOut}{(output.LastLine.Length > 0 ? $" and said: {output.LastLine}" : "")}";
+
+    private string TimedOut
+    {
+        get
+        {
+            var limit = device.TimeoutMs % 1000 == 0 ? $"{device.TimeoutMs / 1000}s" : $"{device.TimeoutMs}ms";
+            var mayNeedCipher = IpmiAgents.Contains(Path.GetFileName(device.Agent)) && !device.Parameters.ContainsKey("cipher");
+            return $"timed out (off_within is {limit}; if the device is only slow, raise it{(mayNeedCipher ? " or set cipher: 3 or 17" : "")})";
+        }
+    }
 
     private TimeSpan Left => TimeSpan.FromMicroseconds(Math.Max(0, until - LeasePage.Now) / 1000);
 
     /// <summary>What it did is to be asked for also when it does not end: at least a quarter of the time, and as long as this device needs for an answer, but never more than half.</summary>
     private TimeSpan SwitchLimit(TimeSpan left) => left - new TimeSpan(Math.Clamp((_answersIn * 1.5).Ticks, left.Ticks / 4, left.Ticks / 2));
 
-    private async Task<(ExitStatus? How, string Text)> RunAsync(string action, TimeSpan limit)
+    private async Task<(ExitStatus? How, AgentOutput Output)> RunAsync(string action, TimeSpan limit)
     {
-        var secret = device.SecretFile is { } file ? SecretFile.Read(file) : null;
+        if (device.Refusal is { } refusal) throw new ResourceException(refusal);
+        var secrets = ReadSecretFiles();
         var program = Find();
-        if (limit <= TimeSpan.Zero) throw new ResourceException("the time for it is over");
-        var (how, text) = await programs.RunAsync(program, Input(action, secret), limit);
-        // Agents repeat lines that they do not know, and with "verbose" all that they say to a device.
-        return (how, secret is null ? text : text.Replace(secret, "(secret)", StringComparison.Ordinal));
+        if (limit <= TimeSpan.Zero) throw new ResourceException($"the operation {TimedOut}");
+        var parameters = device.Parameters.Where(each => action != "status" || device.NotForStatus?.Contains(each.Key) != true);
+        var (how, text) = await programs.RunAsync(program, Input(action, parameters.Concat(secrets)), limit);
+        var inline = device.Parameters.Where(each => device.SecretParameters?.Contains(each.Key) == true);
+        return (how, AgentOutput.Parse(text, secrets.Concat(inline).Select(static each => each.Value)));
+    }
+
+    private Dictionary<string, string> ReadSecretFiles()
+    {
+        var secrets = device.SecretFiles?.ToDictionary(static each => each.Key, static each => SecretFile.Read(each.Value)) ?? [];
+        if (device.SecretFile is { } file) secrets["password"] = SecretFile.Read(file);
+        return secrets;
     }
 
     /// <summary>The last value of a name is the one that counts.</summary>
-    private string Input(string action, string? secret)
+    private static string Input(string action, IEnumerable<KeyValuePair<string, string>> parameters)
     {
         var lines = new StringBuilder();
-        foreach (var (name, value) in device.Parameters)
+        foreach (var (name, value) in parameters)
         {
             if (name.Length == 0 || name.Any(static letter => !char.IsAsciiLetterOrDigit(letter) && letter is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"{OneLine.Of(name)} cannot be given to an agent: names have letters, digits, '_', '-' and '.', and a value is one line");
             lines.Append(name).Append('=').Append(Whole(value)).Append('\n');
         }
 
-        if (secret is not null) lines.Append("password=").Append(Whole(secret)).Append('\n');
         return lines.Append("action=").Append(action).Append('\n').ToString();
     }
 
@@ -126,10 +156,6 @@ internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPr
                 ?? throw new ResourceException($"there is no program {device.Agent} on this machine. Debian has it in the package fence-agents");
     }
 
-    /// <summary>The last line that says something; behind it many agents tell where to read on.</summary>
-    private static string LastWords(string text) =>
-        OneLine.Of(text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault(static line => !line.Contains(Hint, StringComparison.Ordinal)) ?? "", OneLine.WordsMax);
-
     /// <summary>As <c>fence_apc (ip 10.0.9.1, plug 3)</c>.</summary>
     private static string Describe(PowerDevice device)
     {
@@ -137,7 +163,4 @@ internal sealed partial class FenceAgent(PowerDevice device, long until, AgentPr
         var agent = Path.GetFileName(device.Agent);
         return place.Count == 0 ? agent : $"{agent} ({string.Join(", ", place)})";
     }
-
-    [GeneratedRegex(@"^\s*Status:\s*OFF\s*$", RegexOptions.IgnoreCase | RegexOptions.Multiline | RegexOptions.CultureInvariant)]
-    private static partial Regex SaysOff();
 }

@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>The file with the password of a device.</summary>
+/// <summary>A file with one secret of a fence device, such as its password.</summary>
 internal static class SecretFile
 {
     private const int BytesMax = 1024;
@@ -24,7 +24,7 @@ internal static class SecretFile
         var bytes = new byte[BytesMax + 1];
         var length = Read(file, bytes, path);
         var secret = Encoding.UTF8.GetString(bytes, 0, length).TrimEnd('\r', '\n');
-        if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl)) throw new ResourceException($"its secret file {path} has to hold one line of 1 to {BytesMax} bytes: the password alone");
+        if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl)) throw new ResourceException($"its secret file {path} has to hold one line of 1 to {BytesMax} bytes: the secret alone");
         return secret;
     }
 

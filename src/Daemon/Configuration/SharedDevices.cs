@@ -1,0 +1,65 @@
+namespace Membership.Daemon.Configuration;
+
+/// <summary>Finds fence devices that are configured for more than one node, which is usually a line copied and not edited.</summary>
+internal static class SharedDevices
+{
+    /// <summary>Parameters of the standard agents that say how to reach a device, not which node it powers.</summary>
+    private static readonly HashSet<string> AccessParameters = new(StringComparer.Ordinal)
+    {
+        "username", "login", "password_script", "passwd_script", "identity_file", "lanplus", "cipher", "auth", "privlvl",
+        "ssh", "secure", "ssl", "ssl_secure", "ssl_insecure", "verbose", "verbose_level", "quiet", "debug", "debug_file",
+        "power_timeout", "power_wait", "login_timeout", "shell_timeout", "ipmitool_timeout", "disable_timeout",
+        "stonith_status_sleep", "retry_on", "snmp_version",
+    };
+
+    /// <summary>For each device that other nodes have too, those nodes.</summary>
+    public static IEnumerable<(NodeConfiguration Node, FenceDevice Device, IReadOnlyList<NodeConfiguration> Others)> Find(
+        IEnumerable<NodeConfiguration> nodes) =>
+        from node in nodes
+        from device in node.Fence.SelectMany(static level => level)
+        group (Node: node, Device: device) by Target(device) into same
+        from use in same
+        let others = same.Select(static each => each.Node).Where(each => each.Id != use.Node.Id).DistinctBy(static each => each.Id).ToList()
+        where others.Count > 0
+        select (use.Node, use.Device, (IReadOnlyList<NodeConfiguration>)others);
+
+    /// <summary>Marks the shared devices that must not be used, because their "off" may be that of the wrong node.</summary>
+    /// <remarks>
+    /// Sharing has two valid uses, which are only reported. Guests of one host may have its BMC as a later level. In a pair, the same
+    /// address may lead from each node to the other; and a node of a pair that powers itself off by mistake starts nothing afterwards.
+    /// </remarks>
+    public static List<NodeConfiguration> DisableAmbiguous(List<NodeConfiguration> nodes)
+    {
+        if (nodes.Count <= 2) return nodes;
+        var users = nodes.SelectMany(static node => node.Fence.Take(1).SelectMany(static level => level).Select(Target).Distinct())
+            .CountBy(static target => target).ToDictionary();
+        return [.. nodes.Select(node => node.Fence.Count == 0 ? node : node with
+        {
+            Fence = [[.. node.Fence[0].Select(device => device with { IsAmbiguous = users[Target(device)] > 1 })], .. node.Fence.Skip(1)],
+        })];
+    }
+
+    /// <summary>Equal for two devices that switch the same outlet. Any parameter of a custom agent may select the node.</summary>
+    private static string Target(FenceDevice device)
+    {
+        var parameters = device.Parameters.Select(static each => (Name: CurrentName(each.Key), each.Value)).ToList();
+        if (!FenceAgents.CutsPower(device.Agent) || !parameters.Exists(static each => each.Name == "ip"))
+        {
+            var files = device.SecretFiles.Values.Append(device.SecretFile).Order(StringComparer.Ordinal);
+            return string.Join('\n', [device.Agent, .. Lines(parameters), .. files]);
+        }
+
+        // The agent is left out: one BMC or PDU can be reached over several protocols.
+        return string.Join('\n', Lines(parameters.Where(static each => !AccessParameters.Contains(each.Name) && !FenceAgents.IsSecret(each.Name))));
+    }
+
+    private static IEnumerable<string> Lines(IEnumerable<(string Name, string Value)> parameters) => parameters
+        .Select(static each => $"{each.Name}={(each.Name == "ip" ? each.Value.ToUpperInvariant() : each.Value)}").Order(StringComparer.Ordinal);
+
+    private static string CurrentName(string parameter) => FenceAgents.Normalize(parameter) switch
+    {
+        "ipaddr" => "ip",
+        "port" => "plug",
+        var name => name,
+    };
+}
