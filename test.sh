@@ -1,43 +1,50 @@
 #!/usr/bin/env bash
 # Builds everything and runs all tests. Last line: "N passed, N failed, N skipped". Exit 0 only when all is well.
-#   ./test.sh          everything that guards a commit, in less than 18 minutes on two cores
-#   ./test.sh deep     the same with long campaigns (stages and tests read MEMBERSHIP_TEST_DEPTH=deep), for hours; writes docs/proof.md
+#   ./test.sh                    everything that guards a commit, in less than 25 minutes on two cores
+#   ./test.sh STAGE...           only these stages, after an incremental build
+#   ./test.sh system [PART...]   the slow tests on real systems (tests/system.sh), as root; about an hour
+#   ./test.sh deep               the long searches, for hours; writes docs/proof.md
+# Stages and tests read the mode from MEMBERSHIP_TEST_DEPTH: commit, system or deep.
 #
 # To add tests: an xunit project below tests/ with <IsTestProject>true</IsTestProject> that is in Membership.sln is found by itself; its name does not count.
-# A test with [Trait("Depth", "deep")] runs in deep runs only: for what other tests and the simulator guard too.
+# A test with [Trait("Depth", "system")] runs only in "./test.sh system".
 # To add another stage: write a function stage_NAME that prints what it likes and, as its LAST line, "N passed, N failed, N skipped"
 # (for work that is not counted: 0 0 0), returns non-zero when it failed, and append NAME to `searches` or name it at the end of this file.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" || exit 74
 
 # Beside the tests, one after the other, in the processor time that those leave over: nothing here may depend on how long something takes, or set a variable for others.
-searches=(cores mutants)
+searches=(lint cores mutants)
 last_searches=(explore coyote campaign fuzz)   # the first beside the others: what it searches to the end takes one processor only
 campaign_seeds=200                    # of five nodes, some 5 simulated hours; deep runs have 220
 explore_iterations=30                 # schedules of each suite of tests/coyote, with the exhaustive ones at least 20 000 in all
 explore_exhaust=200000                # longer exhaustive searches run to their end in deep runs only
 coyote_iterations=5                   # of each suite again, on Microsoft Coyote
 fuzz_executions=1000000               # inputs, shared by all parsers
-hang_limit=6min                       # a test project that says nothing for so long is stopped and has failed; deep runs compile native programs
+hang_limit=6min                       # a test project that says nothing for so long is stopped and has failed
 results=$PWD/.build/test-results
 daemons='^tests/EndToEnd/'                # test projects of real daemons in network namespaces
 users='^tests/(Packages|Samples)\.Tests/'  # those of programs that users write
 cores='^tests/((Cpg|Invariants|Links|Node|Quorum|Repo|Scenarios|Totem)\.Tests|Fuzz|Simulation|coyote)/'   # those whose time is virtual
 starters='^tests/(EndToEnd|(Cli|Keeper|Packages|Samples)\.Tests)/'   # those that start many programs for a few seconds each
+soak_seeds=20 soak_time=6h            # the soak stage; the default suite has a short version in tests/Simulation
+test_filter='Depth!=system'
 
+# shellcheck source=tests/system.sh
+source tests/system.sh
+
+depth=commit stages=("$@")
 case "${1:-}" in
-    "") depth=commit ;;
-    deep) depth=deep ;;
-    *) echo "usage: ./test.sh [deep]" >&2; exit 64 ;;
+    system) depth=system stages=("${@:2}"); ((${#stages[@]})) || stages=("${system_parts[@]}") ;;
+    deep) depth=deep stages=("${@:2}"); ((${#stages[@]})) || stages=(model mutants explore coyote campaign soak fuzz proof) ;;
 esac
-if [[ $depth == deep ]]; then
-    hang_limit=20min
-    searches=(format model "${searches[@]}")
-    campaign_seeds=10000 explore_iterations=16000 explore_exhaust=1000000000 coyote_iterations=400 fuzz_executions=200000000
-fi
-# Searches begin elsewhere with each commit, and at the same place in each run of it: what passed here passes there. Deep runs begin elsewhere each time.
-tree=$([[ $depth == deep ]] || git rev-parse 'HEAD^{tree}' 2>/dev/null)
-if [[ -n $tree ]]; then MEMBERSHIP_TEST_SEED=$((16#${tree:0:7})); else MEMBERSHIP_TEST_SEED=$(date +%s); fi
+[[ $depth != system ]] || hang_limit=20min     # the package test compiles native programs
+[[ $depth != deep ]] || campaign_seeds=10000 explore_iterations=16000 explore_exhaust=1000000000 coyote_iterations=400 fuzz_executions=200000000
+
+# The seed is a hash of the committed sources: a commit has the same verdict everywhere, and a change to the docs does not alter it.
+# Deep runs, and trees without git, take the time instead.
+sources=$([[ $depth == deep ]] || git ls-tree -r HEAD -- src proto tests 2>/dev/null | grep -v '\.md$')
+if [[ -n $sources ]]; then MEMBERSHIP_TEST_SEED=$((16#$(sha256sum <<<"$sources" | cut -c1-7))); else MEMBERSHIP_TEST_SEED=$(date +%s); fi
 export MEMBERSHIP_TEST_SEED
 export MEMBERSHIP_TEST_DEPTH=$depth MEMBERSHIP_NO_WATCHDOG=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
 # Hot code is compiled a second time at once, not with counters in it first: most of these processes end before that pays, and Coyote takes half as long.
@@ -51,7 +58,8 @@ fi
 # Programs that tests call, and the Debian package of each. Only root can install; without them the tests that need them are skipped.
 stage_packages() {
     local missing=() pair programs=(node:nodejs npm:npm ip:iproute2 tc:iproute2 nft:nftables tcpdump:tcpdump ps:procps unshare:util-linux flock:util-linux systemctl:systemd protoc:protobuf-compiler)
-    [[ $depth == deep ]] && programs+=(spin:spin gcc:gcc debootstrap:debootstrap chromium:chromium)
+    [[ $depth == system ]] && programs+=(gcc:gcc debootstrap:debootstrap chromium:chromium)
+    [[ " ${stages[*]} " == *" model "* ]] && programs+=(spin:spin gcc:gcc)
     for pair in "${programs[@]}"; do
         command -v "${pair%%:*}" >/dev/null || [[ " ${missing[*]:-} " == *" ${pair##*:} "* ]] || missing+=("${pair##*:}")
     done
@@ -68,7 +76,7 @@ stage_packages() {
         fi
     fi
     unpack_promtool
-    [[ $depth != deep ]] || unpack_old_programs
+    [[ $depth != system ]] || unpack_old_programs
     interop_packages || echo "could not install grpc-js: tests of foreign gRPC clients are skipped"
     echo "0 passed, 0 failed, 0 skipped"
 }
@@ -128,14 +136,14 @@ read_counters() {
 }
 
 run_test_project() {
-    local project=$1 name trx counters code total executed ok before after filter=()
+    local project=$1 name trx counters code total executed ok before after
     name=$(basename "$project" .csproj)
     trx=$results/$name.trx
-    [[ $depth == deep ]] || filter=(--filter "Depth!=deep")
+    rm -f "$trx"     # an earlier stage may have run other tests of this project
     # Their programs come compiled, and would spend a sixth of their time on compiling again what they will not run much longer.
-    [[ $depth == deep || ! $project =~ $starters ]] || local -x DOTNET_TC_CallCounting=0
+    [[ $depth == system || ! $project =~ $starters ]] || local -x DOTNET_TC_CallCounting=0
     read -ra before <"/proc/$BASHPID/stat"
-    dotnet test "$(dirname "$project")/bin/Release/net10.0/$name.dll" "${filter[@]}" --logger "trx;LogFileName=$trx" --logger "console;verbosity=minimal" \
+    dotnet test "$(dirname "$project")/bin/Release/net10.0/$name.dll" --filter "$test_filter" --logger "trx;LogFileName=$trx" --logger "console;verbosity=minimal" \
         --results-directory "$results" --blame-hang --blame-hang-timeout "$hang_limit" >"$results/$name.log" 2>&1
     code=$?
     read -ra after <"/proc/$BASHPID/stat"
@@ -164,11 +172,8 @@ stage_tests() { run_test_projects -Ev "$daemons|$users|$cores"; }
 stage_daemons() { run_test_projects -E "$daemons|$users"; }
 stage_cores() { run_test_projects -E "$cores"; }
 
-# The programs of the package in place of the launchers': clusters in namespaces, and what clients that others wrote find on the wire.
-stage_native() {
-    packaging/debian/build.sh || return 1
-    MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_test_projects -E "$daemons|^tests/Grpc.Tests/"
-}
+# shellcheck, ruff, mypy, eslint and tsc.
+stage_lint() { scripts/lint.sh; }
 
 # A failing seed prints the command that replays it. The campaign counts as one test.
 stage_campaign() {
@@ -179,6 +184,13 @@ stage_campaign() {
         echo "0 passed, 1 failed, 0 skipped"
         return 1
     fi
+}
+
+# Long runs in virtual time with faults that nobody repairs. Counts as one test.
+stage_soak() {
+    dotnet tests/Simulation/bin/Release/net10.0/Membership.Simulation.dll --soak "$soak_time" --seeds "$soak_seeds" --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" ||
+        { echo "0 passed, 1 failed, 0 skipped"; return 1; }
+    echo "1 passed, 0 failed, 0 skipped"
 }
 
 # The alarm itself, schedules that once failed, fresh ones of every suite.
@@ -206,9 +218,6 @@ stage_mutants() {
     if [[ $depth == deep ]]; then tests/coyote/mutants/run.sh --cpu 60; else tests/coyote/mutants/run.sh --check; fi
 }
 
-# Three real daemons of an earlier commit become ones of this tree, one at a time, while they work.
-stage_upgrade() { tests/Upgrade/run.sh; }
-
 # The totals of the deep run go into docs/proof.md, between its two marks; all that was said stays in the logs of the stages.
 stage_proof() {
     local out=.build/proof.md
@@ -219,6 +228,7 @@ stage_proof() {
         proof_row simulator campaign "$(grep -E '^(runs|simulated) ' .build/stage-campaign.log | paste -sd ';' | sed 's/;/; /')"
         proof_row explorer explore "$(grep ' distinct schedules$' .build/stage-explore.log)"
         proof_row 'the same suites on Microsoft Coyote' coyote "$(grep ' distinct schedules$' .build/stage-coyote.log)"
+        proof_row 'soak runs' soak "$soak_seeds of $soak_time each"
         proof_row fuzzer fuzz "$(sed -n 's/^fuzzer: \(.*executions in\)/\1/p' .build/stage-fuzz.log)"
         proof_row 'planted bugs' mutants "$(grep -c '^| [0-9]' .build/stage-mutants.log) planted, $(grep -c '^| none (control)' .build/stage-mutants.log) controls without one"
     } >"$out"
@@ -304,17 +314,36 @@ search() {
     wait
 }
 
+usage() {
+    echo "usage: ./test.sh [STAGE...] | system [PART...] | deep [STAGE...]"
+    echo "stages: $(compgen -A function stage_ | cut -c 7- | grep -vxFf <(printf '%s\n' "${system_parts[@]}") | paste -sd ' ')"
+    echo "parts:  ${system_parts[*]}"
+}
+
+for stage in "${stages[@]}"; do
+    if [[ $stage == -h || $stage == --help ]]; then usage; exit 0; fi
+    if [[ " ${system_parts[*]} " == *" $stage "* ]]; then [[ $depth == system ]]; else [[ $depth != system ]] && declare -F "stage_$stage" >/dev/null; fi ||
+        { echo "unknown $([[ $depth == system ]] && echo part || echo stage): $stage"; usage; exit 64; } >&2
+done
+
 passed=0 failed=0 skipped=0 started=$SECONDS failures=()
 mkdir -p .build
 rm -rf .build/stage-* "$results"
 mkdir -p "$results"
 run_stage packages quietly &     # the build needs none of them
-show_stage restore && show_stage build
+[[ ${stages[*]} == lint ]] || { show_stage restore && show_stage build; }
 built=$?
 wait
 cat .build/stage-packages.log
 count_stage packages
-if ((built == 0)); then    # else all that follows would only repeat the same error
+if ((built != 0)); then
+    :     # all that follows would only repeat the same error
+elif ((${#stages[@]})); then
+    [[ $depth != system && ! " ${stages[*]} " =~ \ (tests|daemons)\  ]] || show_stage launchers
+    for stage in "${stages[@]}"; do
+        [[ $stage =~ ^(packages|restore|build)$ ]] || show_stage "$stage"     # those three have just run
+    done
+else
     echo "== beside all that follows: ${searches[*]} ${last_searches[*]}"
     search &
     show_stage launchers
@@ -325,9 +354,8 @@ if ((built == 0)); then    # else all that follows would only repeat the same er
         cat ".build/stage-$stage.log"
         count_stage "$stage"
     done
-    if [[ $depth == deep ]]; then show_stage native; show_stage upgrade; show_stage proof; fi
 fi
-if ((passed == 0 && failed == 0)); then
+if ((passed == 0 && failed == 0 && ${#stages[@]} == 0)); then
     echo "no test ran"
     failed=1
 fi

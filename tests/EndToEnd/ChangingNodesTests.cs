@@ -11,7 +11,7 @@ public sealed class ChangingNodesTests
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
 
     /// <summary>A new file came to some nodes only: those that are new have it, and of those before so many have been restarted.</summary>
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [Theory]
     [InlineData(1, 3, 0, 1)]
     [InlineData(3, 5, 1, 1)]

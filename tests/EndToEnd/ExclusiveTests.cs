@@ -33,7 +33,7 @@ public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output
         await JudgeAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_frozen_daemon_answers_when_it_thaws_and_its_time_has_run_out()
     {

@@ -44,7 +44,7 @@ public class FailureTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(0, await Node(3).Daemon.ExitAsync(DetectionLimit));
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_daemon_restarted_faster_than_its_death_can_be_noticed_comes_back_as_a_new_boot()
     {

@@ -19,7 +19,7 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
         """;
 
     [RootFact(FencingTests.Tools, Timeout = 4 * Minute)]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public async Task Its_file_and_every_command_work_as_written()
     {
         var document = await System.IO.File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, "docs/operating/fencing.md"));

@@ -14,11 +14,11 @@ public sealed class FencingTests(ITestOutputHelper output)
     [RootFact(Tools, Timeout = 4 * Minute)]
     public Task What_runs_only_once_goes_on_elsewhere_when_its_machine_is_certainly_off() => Task.WhenAll(ThreeAsync(), PairAsync());
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 10 * Minute)]
     public Task Devices_that_lie_are_late_or_half_dead_make_no_second_owner() => Task.WhenAll(LiesAsync(), HalfDeadAsync());
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 10 * Minute)]
     public async Task Of_a_pair_that_is_cut_one_goes_on_and_the_other_is_back_afterwards()
     {

@@ -16,7 +16,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
     private const int FewMessages = 100;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_watch_that_is_stopped_is_cut_off_and_after_its_position_nothing_is_missing_or_twice()
     {

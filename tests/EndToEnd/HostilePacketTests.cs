@@ -35,7 +35,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         });
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact("tcpdump")]
     public async Task Own_traffic_sent_again_or_cut_short_or_spoiled_is_counted_and_nothing_else_happens()
     {
@@ -58,7 +58,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         }, "replay", "bad_tag");
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact("tcpdump")]
     public async Task Traffic_recorded_before_all_daemons_were_restarted_is_void_afterwards()
     {

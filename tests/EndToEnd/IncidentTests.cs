@@ -7,7 +7,7 @@ using Xunit;
 namespace Membership.EndToEnd;
 
 /// <summary>Ten things that happen to a cluster. Its history names the cause of each, also when all daemons have been started anew.</summary>
-[Trait("Depth", "deep")]
+[Trait("Depth", "system")]
 public sealed class IncidentTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);

@@ -14,7 +14,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
     private readonly List<LedgerProgram> _programs = [];
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_ledger_has_every_acknowledged_entry_once_after_a_minute_of_random_faults()
     {

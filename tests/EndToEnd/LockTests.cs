@@ -11,7 +11,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int ProgramsPerNode = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan FrozenFor = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? TimeSpan.FromSeconds(30) : TimeSpan.Zero;
+    private static readonly TimeSpan FrozenFor = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? TimeSpan.FromSeconds(30) : TimeSpan.Zero;
 
     [RootFact]
     public async Task A_counter_under_a_lock_has_counted_every_section_whatever_happened_to_the_machines()

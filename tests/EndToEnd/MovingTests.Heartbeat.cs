@@ -10,7 +10,7 @@ public sealed partial class MovingTests
     private static readonly TimeSpan OldLimit = TimeSpan.FromSeconds(60);
 
     [OldProgramFact("usr/libexec/heartbeat/heartbeat")]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public async Task A_heartbeat_that_serves_hands_over_and_takes_back_as_written()
     {
         using var pair = new DocumentMachines(["clustnode1", "clustnode2"], output.WriteLine, hasOldPrograms: true);

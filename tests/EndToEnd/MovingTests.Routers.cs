@@ -11,7 +11,7 @@ public sealed partial class MovingTests
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     [OldProgramFact("usr/sbin/keepalived")]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public Task A_keepalived_that_serves_hands_over_and_takes_back_as_written() => HandsOverAsync("from-keepalived.md", "lb1", "lb2", static async pair =>
     {
         await pair.TypeAsync("lb2", "sed -i 's/MASTER/BACKUP/; s/priority 150/priority 100/' /etc/keepalived/keepalived.conf");
@@ -19,7 +19,7 @@ public sealed partial class MovingTests
     });
 
     [OldProgramFact("usr/sbin/ucarp")]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public Task A_ucarp_that_serves_hands_over_and_takes_back_as_written() => HandsOverAsync("from-ucarp.md", "gate1", "gate2", static async pair =>
     {
         await pair.TypeAsync("gate2", "sed -i 's/--srcip=10.0.0.1/--srcip=10.0.0.2/; s/ --preempt//' /etc/rc.ucarp");

@@ -79,7 +79,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     }
 
     [RootFact]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public Task With_a_witness_each_service_of_a_pair_runs_once_whatever_fails() => Task.WhenAll(
         Task.Run(() => OutliveAsync(new Group("node1", Address, "httpd"))),
         Task.Run(() => OutliveAsync(new Group("node1", Address, "mysql"), new Group("node2", "10.0.0.101", "ldap", "cyrus"))));

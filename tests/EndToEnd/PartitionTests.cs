@@ -54,7 +54,7 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         HistoryAssert.Holds(recorders);
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Two_halves_of_four_are_both_without_quorum_and_find_each_other_again()
     {
@@ -71,7 +71,7 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.All(statuses, status => Assert.False(status.Quorate));
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_one_way_cut_settles_in_one_view_and_stays_there_and_heals()
     {
@@ -84,7 +84,7 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         await Cluster.OneViewAsync(HealLimit);
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_pair_that_cannot_talk_settles_in_one_view_and_stays_there_and_heals()
     {

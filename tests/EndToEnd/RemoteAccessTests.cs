@@ -58,7 +58,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Contains($"uid {Nobody}", closed.Error, StringComparison.Ordinal);
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact("openssl ss")]
     public async Task A_connection_whose_other_machine_is_cut_off_ends_within_five_seconds_and_an_idle_one_does_not()
     {
@@ -92,14 +92,14 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         }
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_member_whose_machine_loses_its_cable_is_out_of_its_group_within_five_seconds()
     {
         await MemberIsCutOffAsync(isBusy: false, () => Cluster.Network.SetCables(VirtualNetwork.StrangerFirst, plugged: false));
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_member_whose_answers_are_dropped_while_messages_flow_is_out_of_its_group_within_five_seconds()
     {

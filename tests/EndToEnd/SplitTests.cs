@@ -13,8 +13,8 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
 
     private static readonly TimeSpan CutStep = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Every tenth moment is looked at, all of them in a deep run; the suite start-split has all moments each time, in virtual time.</summary>
-    private static readonly int CutEvery = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 1 : 10;
+    /// <summary>Every tenth moment is looked at, all of them in the system tests; the suite start-split has all moments each time, in virtual time.</summary>
+    private static readonly int CutEvery = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
 
     [RootFact]
     public async Task Three_of_five_go_on_and_two_stop()
@@ -32,7 +32,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Of_two_halves_without_tie_breaker_none_goes_on()
     {
@@ -47,7 +47,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Of_two_halves_with_tie_breaker_the_one_with_the_lowest_node_goes_on()
     {
@@ -63,7 +63,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Of_three_parts_of_five_only_one_with_a_majority_goes_on()
     {
@@ -84,7 +84,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Two_nodes_without_a_witness_both_stop_when_they_lose_each_other()
     {
@@ -117,11 +117,11 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public Task A_cut_in_the_first_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(0, 10);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public Task A_cut_in_the_second_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(10, 20);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public Task A_cut_in_the_third_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(20, 31);
 

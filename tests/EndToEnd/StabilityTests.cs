@@ -7,12 +7,12 @@ namespace Membership.EndToEnd;
 /// <summary>What the lan profile must survive without a view change. The minute-long versions are in bench/detect.</summary>
 public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 10 : 6);
+    private static readonly TimeSpan Look = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan DeliveryLimit = TimeSpan.FromSeconds(10);
     private const int Seed = 7;
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Ten_percent_loss_under_load_changes_no_view_and_loses_no_message()
     {
@@ -43,7 +43,7 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
         });
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Half_of_all_datagrams_doubled_and_one_in_twenty_spoiled_change_no_view_and_lose_no_message()
     {

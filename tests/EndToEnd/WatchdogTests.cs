@@ -23,7 +23,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     private static string Keeper { get; } = Path.Combine(
         DaemonProgram.RepositoryRoot, "tests/WatchedKeeper/bin", typeof(WatchdogTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static attribute => attribute.Key == "Configuration").Value!, "net10.0/membership-watched-keeper");
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 10 * Minute)]
     public async Task What_its_machine_cannot_end_runs_elsewhere_after_the_watchdog_has_reset_it()
     {
@@ -48,7 +48,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
         cluster.AssertNeverTwo();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 10 * Minute)]
     public async Task A_machine_that_has_ended_it_is_not_reset()
     {

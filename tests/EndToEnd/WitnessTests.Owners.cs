@@ -8,7 +8,7 @@ namespace Membership.EndToEnd;
 public partial class WitnessTests
 {
     /// <summary>What node 1 has started since node 2 lost its power is on no disk that node 2 can read, and node 1 is frozen when node 2 gets the votes.</summary>
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task An_exclusive_resource_waits_for_the_node_that_had_the_votes_while_this_one_had_no_power()
     {

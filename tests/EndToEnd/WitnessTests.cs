@@ -44,7 +44,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_node_whose_partner_crashed_goes_on_at_once()
     {
@@ -57,15 +57,15 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public Task A_node_whose_partner_lost_its_power_has_quorum_without_waiting_for_a_view_to_settle() => PowerOffAsync(dead: 1, survivor: 2);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public Task A_tie_breaker_whose_partner_lost_its_power_has_quorum_at_once() => PowerOffAsync(dead: 2, survivor: 1);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_tie_breaker_that_was_started_anew_and_is_alone_does_not_take_the_votes_from_the_other()
     {
@@ -96,7 +96,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Without_the_witness_both_go_on_while_they_have_each_other_and_stop_when_they_have_not()
     {
@@ -113,7 +113,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task A_witness_that_was_started_anew_with_its_disk_goes_on_with_whom_it_had_before()
     {
@@ -131,7 +131,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Of_two_halves_of_four_nodes_last_man_standing_gives_all_its_votes_to_one_and_nothing_to_the_other()
     {
@@ -149,7 +149,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await NeverTwoSidesAsync();
     }
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact]
     public async Task Of_three_and_one_last_man_standing_prefers_the_three_and_goes_on_with_the_last_of_them_and_then_with_the_one()
     {

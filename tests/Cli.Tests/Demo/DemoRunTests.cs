@@ -27,7 +27,7 @@ public class DemoRunTests
     public Task Ctrl_C_ends_the_demo_and_all_it_started() => A_signal_ends_the_demo_and_all_it_started("INT");
 
     [Theory]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [InlineData("TERM")]
     [InlineData("HUP")]
     public async Task A_signal_ends_the_demo_and_all_it_started(string signal)

@@ -29,7 +29,7 @@ public class FailoverScriptTests
     }
 
     [Fact]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public async Task Where_a_lease_never_ends_the_second_owner_is_heard_and_the_script_fails()
     {
         await using var demo = DemoRun.Start("--script", "failover");

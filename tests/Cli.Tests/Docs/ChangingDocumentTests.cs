@@ -8,7 +8,7 @@ public sealed class ChangingDocumentTests
     private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.BySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
 
     [Fact]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public async Task A_cluster_changes_as_written_and_one_side_at_most_may_act()
     {
         using (var anywhere = new DocumentMachines(["builder"])) await anywhere.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));

@@ -25,7 +25,7 @@ public sealed class DocumentTests
     }
 
     [Fact]
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     public async Task A_cluster_moves_from_corosync_as_written()
     {
         var commands = MarkdownCommands.Read(Document("from-corosync.md"));

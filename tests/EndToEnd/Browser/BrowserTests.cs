@@ -6,7 +6,7 @@ using Xunit;
 namespace Membership.EndToEnd.Browser;
 
 /// <summary>The page in a real browser while real daemons are killed, cut and frozen: the headline is right within two seconds, and nothing on it jumps.</summary>
-[Trait("Depth", "deep")]
+[Trait("Depth", "system")]
 public sealed class BrowserTests
 {
     private const string Configuration = """
@@ -108,7 +108,7 @@ public sealed class BrowserFactAttribute : FactAttribute
 {
     public BrowserFactAttribute()
     {
-        if (Command.Find("chromium") is null || Command.Find("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "There is no browser: ./test.sh deep installs Debian's chromium and nodejs, and playwright-core.";
+        if (Command.Find("chromium") is null || Command.Find("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "There is no browser: ./test.sh system installs Debian's chromium and nodejs, and playwright-core.";
     }
 
     /// <summary>Where test.sh restores packages of node.</summary>

@@ -2,7 +2,7 @@ using static Membership.EndToEnd.Ways.Way;
 
 namespace Membership.EndToEnd.Ways;
 
-/// <summary>Further ways to break two machines, for deep runs.</summary>
+/// <summary>Further ways to break two machines, for the system tests.</summary>
 internal static class MoreWaysOfPairs
 {
     private const string Swap = "for end in pem key; do mv /etc/membership/node.$end /var/lib/other.$end; mv /var/lib/ending.$end /etc/membership/node.$end; mv /var/lib/other.$end /var/lib/ending.$end; done";

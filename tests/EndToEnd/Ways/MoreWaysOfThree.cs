@@ -2,7 +2,7 @@ using static Membership.EndToEnd.Ways.Way;
 
 namespace Membership.EndToEnd.Ways;
 
-/// <summary>Further ways to break three machines, for deep runs.</summary>
+/// <summary>Further ways to break three machines, for the system tests.</summary>
 internal static class MoreWaysOfThree
 {
     private const string DropIn = "/etc/systemd/user/membershipd.service.d";

@@ -48,7 +48,7 @@ internal sealed class PowerDevices : IAsyncDisposable
             foreach (var outlet in outlets[machine]) PlugIn(machine, outlet);
         }
 
-        _serving = ServeAsync();
+        _serving = Task.Run(ServeAsync);   // off the test's synchronization context, whose threads block while commands run
     }
 
     private string HooksCall => Path.Combine(_folder, "test");

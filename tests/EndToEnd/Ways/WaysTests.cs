@@ -12,19 +12,19 @@ public sealed class WaysTests(ITestOutputHelper output)
     [RootFact(Tools, Timeout = 4 * Minute)]
     public Task What_is_broken_is_named_on_the_first_screen_and_mended_by_its_command() => BrokenCluster.TryAsync(ClusterKind.Three, WaysOfThree.All, output.WriteLine);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact($"{Tools} gcc", Timeout = 30 * Minute)]
     public Task Faults_of_machines_are_too() => BrokenCluster.TryAsync(ClusterKind.Three, MoreWaysOfThree.Machines, output.WriteLine);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 30 * Minute)]
     public Task Faults_of_services_are_too() => BrokenCluster.TryAsync(ClusterKind.Three, MoreWaysOfThree.Services, output.WriteLine);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 30 * Minute)]
     public Task Faults_of_files_are_too() => BrokenCluster.TryAsync(ClusterKind.Three, MoreWaysOfThree.Files, output.WriteLine);
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [RootFact(Tools, Timeout = 30 * Minute)]
     public Task Faults_of_pairs_are_too() => Task.WhenAll(
         BrokenCluster.TryAsync(ClusterKind.Pair, [.. WaysOfPair.All, .. MoreWaysOfPairs.WithWitness], output.WriteLine),

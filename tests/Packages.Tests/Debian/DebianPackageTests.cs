@@ -12,7 +12,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(20);   // the native compiler takes most of it
     private static readonly string[] Names = ["n1", "n2", "n3"];
 
-    [Trait("Depth", "deep")]
+    [Trait("Depth", "system")]
     [DebootstrapFact]
     public async Task A_cluster_is_installed_from_the_package_serves_an_address_loses_a_node_and_is_upgraded_as_written()
     {
