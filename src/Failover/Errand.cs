@@ -10,6 +10,12 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
     /// <summary>Every member hears what a device said, and that may be much.</summary>
     private const int SaidMax = 300;
 
+    /// <summary>Power-on attempts that require every device to confirm. After them, a dead level no longer keeps the node pending.</summary>
+    private const int PowerOnAttempts = 5;
+
+    /// <summary>The pause has reached <see cref="PauseMax"/> by this attempt, so counting stops here.</summary>
+    private const int AttemptsMax = 10;
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(1);
 
@@ -50,6 +56,12 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
 
     /// <summary>When something has to be done about it, if nothing comes before.</summary>
     public Instant Next { get; private set; } = nextCheck;
+
+    /// <summary>
+    /// The next request, unless a power-off is due. A status query cannot show that power is restored, because one level or one supply
+    /// that reports "on" satisfies it. Once the power-on attempts are used up, power-on is repeated only while a level reports "off".
+    /// </summary>
+    public PowerDeed NextDeed => Need == PowerNeed.On && _fruitless < PowerOnAttempts ? PowerDeed.SwitchOn : PowerDeed.Ask;
 
     /// <summary>The devices said so, whoever asked them.</summary>
     /// <param name="answer">Of the machine.</param>
@@ -106,7 +118,8 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
             return;
         }
 
-        var pause = FirstPause * Math.Pow(2, Math.Min(_fruitless++, 10));
+        var pause = FirstPause * Math.Pow(2, _fruitless);
+        _fruitless = Math.Min(_fruitless + 1, AttemptsMax);
         Next = now + (pause < PauseMax ? pause : PauseMax);
         if (Turn.Next(now) is var turn && turn > now && turn < Next) Next = turn;
     }

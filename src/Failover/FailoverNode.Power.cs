@@ -99,9 +99,10 @@ public sealed partial class FailoverNode
             if (errand.Order is null && !_plan.Devices.Contains(errand.Target)) _errands.Remove(errand.Target.Node);
         }
 
+        var rank = 1 + _plan.Devices.Count(target => target.Node < _self);   // node ids may be as high as 65535
         foreach (var target in _plan.Devices)
         {
-            if (target.Node != _self) _errands.TryAdd(target.Node, new Errand(target, now + FirstCheckAfter + (MemberTime * _self.Value)));
+            if (target.Node != _self) _errands.TryAdd(target.Node, new Errand(target, now + FirstCheckAfter + (MemberTime * rank)));
         }
     }
 
@@ -134,7 +135,7 @@ public sealed partial class FailoverNode
             errand.Decide(now);
             Say(new Operation.Shoot(node, errand.Since, (uint)ShotTime(errand.Target).TotalMilliseconds, errand.Target.StaysOff), effects);
         }
-        else if (errand.Next <= now && _keeper == KeeperState.There && !_isKeeperAway) Give(now, errand, PowerDeed.Ask, errand.Target.OffWithin, effects);
+        else if (errand.Next <= now && _keeper == KeeperState.There && !_isKeeperAway) Give(now, errand, errand.NextDeed, errand.Target.OffWithin, effects);
         else if (errand.Next <= now) Hear(now, errand, PowerAnswer.Unknown, "the keeper does not answer");
     }
 
@@ -149,7 +150,8 @@ public sealed partial class FailoverNode
     private void Give(Instant now, Errand errand, PowerDeed deed, TimeSpan within, IFailoverEffects effects)
     {
         var node = errand.Target.Node;
-        var order = new PowerOrder(++_lastOrder, node, deed, within);
+        var isUrgent = errand.Need is PowerNeed.Off or PowerNeed.Knowledge && !_table.Members.ContainsKey(node);
+        var order = new PowerOrder(++_lastOrder, node, deed, within) { IsUrgent = isUrgent };
         errand.Give(order, AbsenceOf(node), now);
         effects.Power(order);
     }
@@ -261,7 +263,7 @@ public sealed partial class FailoverNode
         if (_table.Members.ContainsKey(node) || _table.Power.Find(node) is { IsWantedOff: true }) return whole;
         if (!MayShoot(now, node) || _table.Verdict is not { } verdict) return ShotTurn.None;
         if (!verdict.QuorateAlone.Contains(node)) return verdict.MayHaveActed.Contains(node) ? whole with { From = now + _plan.Delay } : whole;   // it may have decided the same about this machine, in a view of its own
-        return _cuts.TurnOfPair(node, _self > node ? 1 : _table.HadAsMuch(_self, node) ? 0 : 2, errand.Target.OffWithin);
+        return _cuts.TurnOfPair(node, _table.TurnOfPair(_self, node), errand.Target.OffWithin);
     }
 
     /// <summary>Whether a member may be switched off depends on the votes of this view, so that who reported it has to say it again.</summary>

@@ -7,7 +7,11 @@ namespace Membership.Failover;
 /// <summary>A service that a failure would take away.</summary>
 /// <param name="Name">Of the resource.</param>
 /// <param name="NeedsOperator">It could run elsewhere, and waits until the node is back or somebody vouches for it. False: it can run nowhere else.</param>
-public readonly record struct LostService(string Name, bool NeedsOperator);
+public readonly record struct LostService(string Name, bool NeedsOperator)
+{
+    /// <summary>The resource would fail over only if fence devices work that have not been tested yet.</summary>
+    public bool NeedsUntestedFencing { get; init; }
+}
 
 /// <summary>The resources at one moment, to ask what would become of them. Made on the node's thread, where it costs what the report of a new view does; asked on any other.</summary>
 public sealed class Forecast
@@ -18,8 +22,9 @@ public sealed class Forecast
     private readonly KeyValuePair<NodeId, MemberFacts>[] _members;
     private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections;
 
-    internal Forecast(ResourceTable table)
+    internal Forecast(ResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
     {
+        Fenced = fenced ?? [];
         var writer = new StateWriter { Rules = table.Rules };
         table.Write(writer);
         (_table, _rules, _now, _members, _sections) = (writer.ToArray(), table.Rules, table.Now, [.. table.Members], new(table.Sections));
@@ -29,6 +34,9 @@ public sealed class Forecast
     /// <summary>Nodes that have something: the failure of another one takes no service away.</summary>
     public IReadOnlyList<NodeId> Owners { get; }
 
+    /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
+    public IReadOnlyList<FencingForecast> Fenced { get; }
+
     /// <summary>What is served now and would not be without these nodes, when all that follows has come to its end.</summary>
     /// <param name="nodes">Members, but not all.</param>
     /// <param name="verdict">About the view without them; a quorate one.</param>
@@ -36,8 +44,14 @@ public sealed class Forecast
     {
         var table = Copy(verdict);
         var served = table.Entries.Where(IsServed).Select(static entry => entry.Spec.Name).ToHashSet();
-        table.Regroup([.. table.Members.Keys.Except(nodes)], verdict);
-        return [.. table.Entries.Where(entry => served.Contains(entry.Spec.Name) && !IsServed(entry)).Select(static entry => new LostService(entry.Spec.Name, entry.IsHandsOff || entry.LostWith.Count > 0))];
+        var fenced = table.Regroup([.. table.Members.Keys.Except(nodes)], verdict);
+        var untested = fenced.Where(static fencing => fencing.IsUntested).SelectMany(static fencing => fencing.Resources).ToHashSet();
+        return
+        [
+            .. from entry in table.Entries
+               where served.Contains(entry.Spec.Name) && (!IsServed(entry) || untested.Contains(entry.Spec.Name))
+               select new LostService(entry.Spec.Name, entry.IsHandsOff || entry.LostWith.Count > 0) { NeedsUntestedFencing = IsServed(entry) },
+        ];
     }
 
     /// <summary>How the resources would be when these are the members, operators have said this, and all that follows has come to its end.</summary>
@@ -49,11 +63,12 @@ public sealed class Forecast
     public (FailoverState State, Forecast Next) After(IReadOnlyCollection<NodeId> members, QuorumState verdict, IReadOnlyList<Operation> words, IReadOnlyList<ResourceSpec>? file = null)
     {
         var table = Copy(verdict);
+        List<FencingForecast> fenced = [];
         if (members.Order().SequenceEqual(table.Members.Keys)) table.WaitForOthers(verdict);
-        else table.Regroup(members, verdict);
+        else fenced = table.Regroup(members, verdict);
         if (file is not null) table.GoBy(file);
         foreach (var word in words) table.Hear(word);
-        return (table.Describe(isLive: true, _now), new Forecast(table));
+        return (table.Describe(isLive: true, _now), new Forecast(table, fenced));
     }
 
     private ResourceTable Copy(QuorumState verdict) => ResourceTable.Copy(_table, _rules, _now, verdict, _members, _sections);

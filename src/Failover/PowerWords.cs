@@ -30,7 +30,11 @@ public sealed record PowerTarget(NodeId Node, TimeSpan OffWithin, bool StaysOff)
 /// <param name="Node">The other machine.</param>
 /// <param name="Deed">What is to be done.</param>
 /// <param name="Within">After so long nothing of it may be under way, whoever was frozen meanwhile.</param>
-public sealed record PowerOrder(ulong Number, NodeId Node, PowerDeed Deed, TimeSpan Within);
+public sealed record PowerOrder(ulong Number, NodeId Node, PowerDeed Deed, TimeSpan Within)
+{
+    /// <summary>A failover waits for this status query, so one level that reports "on" is enough and slower levels are not awaited.</summary>
+    public bool IsUrgent { get; init; }
+}
 
 /// <summary>What becomes of the power of a machine.</summary>
 public enum PowerDeed : byte
@@ -63,7 +67,11 @@ public enum PowerAnswer : byte
 /// <param name="MayShoot">It may switch it off, and not only ask whether it is: a machine that was started behind a cut cable does not know who is healthy, and a member may have votes that the others need.</param>
 /// <param name="Answers">Its devices answered when they were asked last.</param>
 /// <param name="Reason">What they said then, a sentence; empty: they were not asked yet.</param>
-public sealed record PowerMeans(NodeId Node, bool MayShoot, bool Answers, string Reason);
+public sealed record PowerMeans(NodeId Node, bool MayShoot, bool Answers, string Reason)
+{
+    /// <summary>The member has queried the devices. Until then <see cref="Answers"/> is true but proves nothing.</summary>
+    public bool WasAsked => Reason.Length > 0;
+}
 
 /// <summary>By what it is certain that a machine is off.</summary>
 public enum PowerProof : byte

@@ -27,7 +27,8 @@ internal sealed partial class ResourceTable
     /// <summary>Nodes fail or come back, the members go on, and every start and stop that follows comes to its end.</summary>
     /// <param name="members">From then on.</param>
     /// <param name="verdict">About their view; a quorate one.</param>
-    public void Regroup(IReadOnlyCollection<NodeId> members, QuorumState verdict)
+    /// <returns>The fencing that this assumes.</returns>
+    public List<FencingForecast> Regroup(IReadOnlyCollection<NodeId> members, QuorumState verdict)
     {
         NodeId[] lost = [.. Members.Keys.Except(members)];
         foreach (var node in lost) Members.Remove(node);
@@ -36,14 +37,18 @@ internal sealed partial class ResourceTable
         Verdict = verdict;
         BeginView(new Place(Now.Era + 1, 0), new SortedDictionary<NodeId, MemberFacts>(Members), [.. held], isClear: false);
         WaitForOthers(verdict);
+        List<FencingForecast> fenced = [];
         foreach (var node in lost)
         {
-            if (HelpFor(node) is { IsEnough: true }) Confirm(node);
+            if (FencingForecast.Of(this, node) is not { } fencing) continue;
+            fenced.Add(fencing);
+            Confirm(node);
         }
 
         if (!IsClear && AreAccountedFor(verdict)) Cleared();
         else Advance();
         Rest();
+        return fenced;
     }
 
     /// <summary>What nodes outside had by a lease they have no longer.</summary>

@@ -71,6 +71,9 @@ internal sealed partial class ResourceTable
     /// <summary>Something could start here if it were certain that this missing machine is off.</summary>
     public bool IsAwaited(NodeId node) => AreLocksWaiting(node) || _entries.Exists(entry => IsWaitingFor(entry, node));
 
+    /// <summary>Which of the three fencing turns of a partitioned pair belongs to <paramref name="self"/>.</summary>
+    public int TurnOfPair(NodeId self, NodeId other) => self > other ? 1 : HadAsMuch(self, other) ? 0 : 2;
+
     /// <summary>Of a pair that is cut: this node had at least as much that must never run twice as the other one, in the last table that both were in.</summary>
     public bool HadAsMuch(NodeId self, NodeId other) =>
         _entries.Count(entry => entry.Spec.Exclusive && (entry.Holder == self || entry.LostWith.Contains(self))) >= _entries.Count(entry => entry.Spec.Exclusive && entry.LostWith.Contains(other));
@@ -118,7 +121,7 @@ internal sealed partial class ResourceTable
     private bool AreLocksWaiting(NodeId node) => Members.Values.Any(static member => member.LocksWait) && Unaccounted.Contains(node);
 
     /// <summary>It could start here if it were certain that this missing machine is off.</summary>
-    private bool IsWaitingFor(ResourceEntry entry, NodeId node)
+    public bool IsWaitingFor(ResourceEntry entry, NodeId node)
     {
         if (entry.Phase != Phase.Idle || entry.IsHandsOff || !Placements.TryGetValue(entry.Spec.Name, out var placement) || placement.Target is null) return false;
         return entry.LostWith.Contains(node) || Replaced(entry)?.LostWith.Contains(node) == true || (!entry.IsFree && !entry.Spec.ServesBothSides && Unaccounted.Contains(node));

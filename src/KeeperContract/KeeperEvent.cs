@@ -58,7 +58,7 @@ public abstract record KeeperEvent
     /// <summary>Answer to <see cref="KeeperCommand.Power"/>.</summary>
     /// <param name="State">Of the machine, as its devices say after all that was done.</param>
     /// <param name="Reason">A sentence for the operator: what was done, or who did not answer and why.</param>
-    /// <param name="Silent">Devices that were asked and did not say whether they give power, and why, a sentence; null: each did.</param>
+    /// <param name="Silent">Describes the devices that gave no status, or that report "off" although the node is not off; null if there are none.</param>
     public sealed record Powered(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
 
     /// <summary>Answer to <see cref="KeeperCommand.Guard"/>.</summary>

@@ -12,6 +12,12 @@ internal sealed class Devices(Cluster cluster)
     /// <summary>Machines whose devices say that all is done and do nothing.</summary>
     public HashSet<int> Lying { get; } = [];
 
+    /// <summary>Nodes with a second level that reports "on" before the level that cut their power has answered.</summary>
+    public HashSet<int> WithFasterLevelOn { get; } = [];
+
+    /// <summary>Nodes with a second level that does not respond, so that a power-on is never confirmed by all devices.</summary>
+    public HashSet<int> WithDeadLevel { get; } = [];
+
     /// <summary>Members whose keeper takes an order to switch somebody, and never answers.</summary>
     public HashSet<int> Silent { get; } = [];
 
@@ -39,6 +45,8 @@ internal sealed class Devices(Cluster cluster)
         if (order.Deed != PowerDeed.Ask) Switched.Add($"{by.Id} switches {target} {(order.Deed == PowerDeed.SwitchOff ? "off" : "on")}");
         if (order.Deed == PowerDeed.SwitchOff && !Lying.Contains(target) && Off.Add(target)) cluster[target].Companions = [];
         if (order.Deed == PowerDeed.SwitchOn && Off.Remove(target)) cluster[target].Start();
+        if (order.Deed == PowerDeed.Ask && WithFasterLevelOn.Contains(target)) return (PowerAnswer.On, "the second level is on");
+        if (order.Deed == PowerDeed.SwitchOn && WithDeadLevel.Contains(target)) return (PowerAnswer.Unknown, "the second level is dead");
         return Off.Contains(target) ? (PowerAnswer.Off, "it is off") : (PowerAnswer.On, "it is on");
     }
 }

@@ -392,6 +392,7 @@ public sealed class PowerTests
     {
         var with = WithDevices(3, Exclusive);
         var without = Cluster.Formed(3, Exclusive);
+        with.Run(30);   // until the devices have been queried
 
         Assert.Empty(Lost(with));
         Assert.Equal([new LostService("db", NeedsOperator: true)], Lost(without));

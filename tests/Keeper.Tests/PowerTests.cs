@@ -114,6 +114,37 @@ public class PowerTests
     }
 
     [Fact]
+    public async Task Power_on_is_confirmed_only_when_every_device_reports_on()
+    {
+        using var board = new StandInDevice("1");
+        using var strip = new StandInDevice("1", "2");
+        IReadOnlyList<PowerDevice>[] levels = [[board.Plug("1")], [strip.Plug("1"), strip.Plug("2")]];
+        board.Set("dead");
+        Assert.Equal(PowerState.Unknown, (await DoAsync(PowerAction.On, levels)).State);
+
+        board.Clear("dead");
+        strip.Set("power.2", "off");
+        strip.Set("lies.2");
+        var oneSupply = await DoAsync(PowerAction.On, levels);
+        Assert.Equal(PowerState.Unknown, oneSupply.State);
+        Assert.Contains("plug 2", oneSupply.Silent, StringComparison.Ordinal);
+        Assert.Contains("plug 2", (await DoAsync(PowerAction.Status, levels)).Silent, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_level_that_stays_off_does_not_keep_later_levels_from_being_switched_on()
+    {
+        using var board = new StandInDevice("1");
+        using var strip = new StandInDevice("1");
+        board.Set("power.1", "off");
+        board.Set("lies");
+        strip.Set("power.1", "off");
+
+        Assert.Equal(PowerState.Off, (await DoAsync(PowerAction.On, [board.Plug("1")], [strip.Plug("1")])).State);
+        Assert.True(strip.IsOn("1"));
+    }
+
+    [Fact]
     public async Task Who_hurries_is_not_held_up_by_a_board_that_died_with_its_machine()
     {
         await using var keeper = await KeeperRun.StartAsync();

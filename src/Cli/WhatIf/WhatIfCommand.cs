@@ -66,7 +66,16 @@ internal static class WhatIfCommand
 
     private static string Count(int services, string one, string many) => services switch { 0 => "", 1 => $"1 service {one}", _ => $"{services} services {many}" };
 
-    private static string Silent(SupposedChange change) => change.To == 0 ? "stays down" : change.From == 0 ? "-" : change.SilentMs == 0 ? "its stop and start" : $"{Durations.Format(TimeSpan.FromMilliseconds(change.SilentMs))} and its start";
+    private static string Silent(SupposedChange change) => change switch
+    {
+        { To: 0 } => "stays down",
+        { From: 0 } => "-",
+        { SilentMs: 0 } => "its stop and start",
+        _ when change.SilentMaxMs > change.SilentMs => $"{Duration(change.SilentMs)} to {Duration(change.SilentMaxMs)} and its start",
+        _ => $"{Duration(change.SilentMs)} and its start",
+    };
+
+    private static string Duration(long milliseconds) => Durations.Format(TimeSpan.FromMilliseconds(milliseconds));
 
     private static void Write(Utf8JsonWriter json, IReadOnlyList<SuppositionText> supposed, SimulateResponse then, ResourceText text)
     {
@@ -91,6 +100,7 @@ internal static class WhatIfCommand
             json.WriteString("to", text.NameOf(change.To));
             json.WriteString("reason", change.Reason);
             json.WriteNumber("silent_ms", change.SilentMs);
+            json.WriteNumber("silent_max_ms", change.SilentMaxMs);
             json.WriteBoolean("needs_operator", change.NeedsOperator);
         });
         json.WriteArray("notes", then.Notes, json.WriteStringValue);

@@ -26,9 +26,9 @@ internal static class FenceProblems
     /// <summary>Known before it is needed. Of a machine that is gone its management board is often gone too: what waits for that says so.</summary>
     private static Problem? Device(ProblemFacts facts, MachineState machine, string name)
     {
-        if (IsMissing(facts, machine.Node)) return null;
+        if (IsMissing(facts, machine.Node)) return machine.IsStarting ? SomeFaulty(facts, machine, name) : null;
         var silent = machine.Means.Where(static means => !means.Value.Answers).ToList();
-        if (silent.Count == 0) return facts.SilentDevices.TryGetValue(name, out var reason) ? SomeSilent(facts, name, reason) : null;
+        if (silent.Count == 0) return SomeFaulty(facts, machine, name);
         var first = facts.NameOf(silent[0].Key);
         var others = Names.Of([.. silent.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
@@ -37,9 +37,17 @@ internal static class FenceProblems
         { Command = $"mbr fence test {name}", On = first };
     }
 
-    /// <summary>Only who has asked knows it.</summary>
-    private static Problem SomeSilent(ProblemFacts facts, string name, string reason) =>
-        new(ProblemKind.FenceDevice, name, $"One of the power devices of {name} does not answer {facts.Self.Name}: {reason.TrimEnd('.')}.", "The others do. Mend it, and ask them again.") { Command = $"mbr fence test {name}", On = facts.Self.Name, IsOwn = true };
+    /// <summary>One of several devices is faulty, which only the node that queried them knows. A result from before a reload is ignored.</summary>
+    private static Problem? SomeFaulty(ProblemFacts facts, MachineState machine, string name)
+    {
+        var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
+        if (!isCurrent || !facts.SilentDevices.TryGetValue(name, out var reason)) return null;
+        var text = $"A fence device of {name} failed a check from {facts.Self.Name}: {reason.TrimEnd('.')}.";
+        var next = machine.IsStarting
+            ? $"Power may not be restored to {name}. Fix the device or switch it on, then test it again."
+            : "Fix the device or switch it on, then test it again.";
+        return new(ProblemKind.FenceDevice, name, text, next) { Command = $"mbr fence test {name}", On = facts.Self.Name, IsOwn = true };
+    }
 
     private static Problem? Going(ProblemFacts facts, FailoverState state, MachineState machine, string name)
     {
@@ -63,6 +71,7 @@ internal static class FenceProblems
         var bare = facts.Configuration.Nodes
             .Where(node => exclusive.Exists(spec => MayRun(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
             .Where(node => !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
+            .Where(node => node.Fence.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
         if (bare.Count == 0) return null;
         var (have, one) = bare.Count == 1 ? ("has", "it") : ("have", "one of them");
@@ -73,6 +82,9 @@ internal static class FenceProblems
     }
 
     private static bool MayRun(ResourceSpec spec, NodeConfiguration node) => !node.IsListener && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
+
+    private static bool IsAlone(ProblemFacts facts, NodeId node) =>
+        facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;
 
     private static bool IsMissing(ProblemFacts facts, NodeId node) => facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;
 

@@ -80,13 +80,19 @@ internal sealed class NextFailure(RingHost host, TimeProvider time)
         if (forecast is null || !forecast.Owners.Any(lost.Contains)) return "";
         var after = quorum with { Votes = verdict.Votes, Needed = verdict.Needed, Expected = verdict.Expected, Flags = verdict.Flags, Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)] };
         var services = forecast.Without(lost, after);
-        string[] parts = [Part(services, true, "waits for an operator", "wait for an operator"), Part(services, false, "runs nowhere", "run nowhere")];
+        const string Untested = "on fence devices that have not been tested yet";
+        string[] parts =
+        [
+            Part(services.Where(static service => service.NeedsOperator), "waits for an operator", "wait for an operator"),
+            Part(services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "runs nowhere", "run nowhere"),
+            Part(services.Where(static service => service.NeedsUntestedFencing), $"depends {Untested}", $"depend {Untested}"),
+        ];
         return string.Join(", and ", parts.Where(static part => part.Length > 0));
     }
 
-    private static string Part(IReadOnlyList<LostService> services, bool needsOperator, string one, string many)
+    private static string Part(IEnumerable<LostService> services, string one, string many)
     {
-        var names = services.Where(service => service.NeedsOperator == needsOperator).Select(static service => service.Name).ToList();
+        var names = services.Select(static service => service.Name).ToList();
         return names.Count == 0 ? "" : $"{Names.Of(names)} {(names.Count == 1 ? one : many)}";
     }
 }

@@ -46,9 +46,8 @@ internal sealed class PowerErrands
     private static async Task DoAsync(Errand errand, RingHost host, KeeperPower power, CurrentConfiguration current, CancellationToken cancellationToken)
     {
         var (order, until, breaks) = errand;
-        var isMissing = await host.QueryAsync(ring => ring.Node.View?.Members.Any(member => member.Node == order.Node) != true, cancellationToken);
         var report = current.Value.Find(order.Node) is { } machine
-            ? await power.AskAsync(KeeperPower.Order(machine, ActionOf(order.Deed), until, breaks) with { Hurries = isMissing }, cancellationToken)
+            ? await power.AskAsync(KeeperPower.Order(machine, ActionOf(order.Deed), until, breaks) with { Hurries = order.IsUrgent }, cancellationToken)
             : new PowerReport(PowerState.Unknown, "this node's configuration does not have that machine any more", null);
         await host.ActAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
     }

@@ -15,6 +15,9 @@ internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> 
     /// <summary>All nodes that are here go by it. Null: by the one that is in force.</summary>
     public Proto.SupposedFile? File { get; private init; }
 
+    /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
+    public IReadOnlySet<NodeId> WithoutPower { get; private init; } = new SortedSet<NodeId>();
+
     /// <summary>Reads a question.</summary>
     /// <param name="suppositions">What is supposed.</param>
     /// <param name="find">The node of a number; throws where there is none.</param>
@@ -43,6 +46,7 @@ internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> 
             }
         }
 
+        SortedSet<NodeId> withoutPower = [.. lost];
         foreach (var node in cut.Select(static each => each.Node).Distinct())
         {
             var left = linksLeft(node, cut);
@@ -50,6 +54,6 @@ internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> 
             notes.Add(left.Count == 0 ? $"No link of {nameOf(node)} is left: it is cut off then." : $"{nameOf(node)} stays in the cluster: it is heard on link {string.Join(" and ", left)}{(left.Count == 1 ? ", which is the last one then" : "")}.");
         }
 
-        return new Supposed(lost, back, losesWitness, words, notes) { File = file };
+        return new Supposed(lost, back, losesWitness, words, notes) { File = file, WithoutPower = withoutPower };
     }
 }

@@ -9,7 +9,6 @@ using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Links;
 using Membership.Quorum;
-using Membership.Replication;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -94,7 +93,10 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         if (foretold?.State is not { } after) return response;
         response.Resources = _resources.Of(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
-        response.Changes.Add(Changes(known.State, after, supposed));
+        var fenced = foretold.Value.Next.Fenced
+            .Select(fencing => FencingWait.Of(fencing, node.Current.Value, hasPower: !supposed.WithoutPower.Contains(fencing.Node))).ToList();
+        response.Notes.Add(fenced.Select(static wait => wait.Note));
+        response.Changes.Add(Changes(known.State, after, supposed, fenced));
         return response;
     }
 
@@ -119,20 +121,25 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         };
     }
 
-    private IEnumerable<Proto.SupposedChange> Changes(FailoverState before, FailoverState after, Supposed supposed)
+    private IEnumerable<Proto.SupposedChange> Changes(FailoverState before, FailoverState after, Supposed supposed, List<FencingWait> waits)
     {
-        var takeover = ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(node.Current.Value.Timing.LinkDown));
+        var takeover = FencingWait.LeaseExpiry(node.Current.Value);
         foreach (var resource in after.Resources)
         {
             var from = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name)?.Owner;
             if (from == resource.Owner && (from is null || !supposed.Lost.Contains(from.Value))) continue;
+            var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
+            var silent = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
+                : from is { } gone && supposed.Lost.Contains(gone) ? takeover
+                : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
                 Reason = node.Sentences.WithNames(resource.Reason),
-                SilentMs = from is { } gone && supposed.Lost.Contains(gone) ? (long)takeover.TotalMilliseconds : 0,
+                SilentMs = (long)silent.TotalMilliseconds,
+                SilentMaxMs = fencing.Select(static wait => (long)wait.Longest.TotalMilliseconds).DefaultIfEmpty().Max(),
                 NeedsOperator = resource.NeedsOperator,
             };
         }

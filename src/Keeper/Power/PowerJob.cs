@@ -80,11 +80,18 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
             return DoAsync(devices);
         }
 
-        var state = command.Action == PowerAction.Status ? await AskAsync([.. command.Levels.Select(Begin)]) : await SwitchAsync(Begin);
+        var state = command.Action switch
+        {
+            PowerAction.Status => await AskAsync([.. command.Levels.Select(Begin)]),
+            PowerAction.On => await PowerOnAsync(Begin),
+            _ => await PowerOffAsync(Begin),
+        };
         List<FenceAgent> answered = [.. asked.Where(static device => device.Said.Length > 0)];
         programs.End();   // slower ones, and whoever was being asked when it was stopped: nobody may rely on their word
         if (_stopped.Task.IsCompleted) return Nothing((await _stopped.Task).AfterBegin);
-        var silent = string.Join("; ", answered.Where(static device => device.State == PowerState.Unknown).Select(static device => device.Said));
+        // A device that reports "off" while the node is on has left it running on one supply.
+        var faulty = answered.Where(device => device.State == PowerState.Unknown || (device.State == PowerState.Off && state != PowerState.Off));
+        var silent = string.Join("; ", faulty.Select(static device => device.Said));
         return new KeeperEvent.Powered(command.Number, state, answered.Count == 0 ? "no device is known that cuts its power" : string.Join("; ", answered.Select(static device => device.Said)), silent.Length == 0 ? null : silent);
     }
 
@@ -104,8 +111,8 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         return state;
     }
 
-    /// <summary>One level after the other, until one says that the machine is off. To be switched on it needs all of them.</summary>
-    private async Task<PowerState> SwitchAsync(Func<IReadOnlyList<PowerDevice>, Task<PowerState>> begin)
+    /// <summary>One level after the other, until one says that the machine is off.</summary>
+    private async Task<PowerState> PowerOffAsync(Func<IReadOnlyList<PowerDevice>, Task<PowerState>> begin)
     {
         var state = PowerState.Unknown;
         foreach (var level in command.Levels)
@@ -116,6 +123,16 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         }
 
         return state;
+    }
+
+    /// <summary>Any level may have cut the power, so all are switched on, and the result is "on" only if all confirm it.</summary>
+    private async Task<PowerState> PowerOnAsync(Func<IReadOnlyList<PowerDevice>, Task<PowerState>> begin)
+    {
+        List<PowerState> levels = [];
+        foreach (var level in command.Levels) levels.Add(await begin(level));
+        return levels.Contains(PowerState.Off) ? PowerState.Off
+            : levels.Count > 0 && !levels.Contains(PowerState.Unknown) ? PowerState.On
+            : PowerState.Unknown;
     }
 
     private async Task<PowerState> DoAsync(List<FenceAgent> devices)
@@ -136,6 +153,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
 
         // Who asks wants to know whether this level can switch the machine off, which takes all of its devices.
         if (command.Action == PowerAction.Status && devices.Any(static device => device.State == PowerState.Unknown)) return PowerState.Unknown;
+        if (command.Action == PowerAction.On && devices.Any(device => device.State != devices[0].State)) return PowerState.Unknown;
         return devices.Any(static device => device.State == PowerState.On) ? PowerState.On
             : devices.Count > 0 && devices.All(static device => device.State == PowerState.Off) ? PowerState.Off
             : PowerState.Unknown;

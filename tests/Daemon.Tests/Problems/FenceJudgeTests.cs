@@ -57,7 +57,38 @@ public sealed class FenceJudgeTests
             SilentDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
         }));
 
-        Assert.Equal(("fence-device:n2", true, "One of the power devices of n2 does not answer n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsOwn, problem.Text));
+        Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsOwn, problem.Text));
+    }
+
+    [Fact]
+    public void A_device_failure_from_before_a_reload_is_not_reported()
+    {
+        var notAsked = KeyValuePair.Create(Scene.Id(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
+
+        Assert.Empty(JudgeWithFaultyDevice(Machine(2, notAsked), isMissing: false));
+    }
+
+    [Fact]
+    public void A_device_that_did_not_confirm_the_power_on_is_named_while_the_node_is_missing()
+    {
+        var problem = Assert.Single(JudgeWithFaultyDevice(Machine(2, Means(1)) with { IsStarting = true }, isMissing: true));
+
+        Assert.Equal("fence-device:n2", problem.Id);
+        Assert.Contains("fence_apc", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_survivor_of_a_pair_still_has_its_fence_device()
+    {
+        FenceDevice device = new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
+
+        var problems = new Scene(2) { Resources = Exclusive() }.Judge(facts => facts with
+        {
+            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { Fence = [[device]] })] },
+            Quorum = facts.Quorum! with { RulesNumber = 2, Members = [new QuorumMember(Scene.Id(0), 1, true), new QuorumMember(Second, 1, false)] },
+        });
+
+        Assert.DoesNotContain(problems, static problem => problem.Id == "fence-missing:lab");
     }
 
     [Fact]
@@ -116,6 +147,13 @@ public sealed class FenceJudgeTests
         Assert.Equal("mbr node confirm-down n2", problem.Command);
         Assert.StartsWith("Look at the machine of n2", problem.Next, StringComparison.Ordinal);
     }
+
+    private static IReadOnlyList<Problem> JudgeWithFaultyDevice(MachineState machine, bool isMissing) =>
+        new Scene(3) { Resources = Scene.Table() with { Machines = [machine] } }.Judge(facts => facts with
+        {
+            Quorum = facts.Quorum! with { RulesNumber = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
+            SilentDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
+        });
 
     private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] means) => new(Scene.Id(node - 1), means);
 

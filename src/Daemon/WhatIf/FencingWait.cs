@@ -1,0 +1,56 @@
+using Membership.Daemon.Configuration;
+using Membership.Failover;
+using Membership.Replication;
+
+namespace Membership.Daemon.WhatIf;
+
+/// <summary>How long resources would wait for a lost node to be fenced, counted from the failure.</summary>
+/// <param name="Resources">The resources that wait.</param>
+/// <param name="Shortest">If the fence devices respond at once.</param>
+/// <param name="Longest">If the fence devices use all of their <c>off_within</c>, and the first attempt succeeds.</param>
+/// <param name="Note">Explains the wait to the operator.</param>
+internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Shortest, TimeSpan Longest, string Note)
+{
+    /// <summary>The time from a failure until the lost node's leases have certainly expired.</summary>
+    public static TimeSpan LeaseExpiry(ClusterConfiguration configuration) =>
+        ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(configuration.Timing.LinkDown));
+
+    /// <summary>The wait for one forecast.</summary>
+    /// <param name="hasPower">The node is only partitioned, so its devices cannot report it as off before it is fenced.</param>
+    public static FencingWait Of(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
+    {
+        var (name, expiry) = (configuration.NameOf(fencing.Node), LeaseExpiry(configuration));
+        var reset = expiry + fencing.WatchdogWait;
+        if (fencing.Executor is not { } executor)
+        {
+            var wait = reset.GetValueOrDefault(expiry);
+            return new(fencing.Resources, wait, wait, $"The cluster first waits {Duration(wait)} for the watchdog to reset {name}.");
+        }
+
+        var offWithin = configuration.Find(fencing.Node)?.OffWithin ?? TimeSpan.Zero;
+        var turn = configuration.Fencing.Delay * fencing.Turn;
+        var shortest = hasPower ? Later(expiry, turn) : expiry;
+        var longest = Later(expiry + offWithin, turn) + offWithin;   // a status query, then the power-off
+        var by = configuration.NameOf(executor);
+        List<string> sentences =
+        [
+            hasPower ? $"{name} is fenced first: it is switched off by {by}."
+                : $"{name} is fenced first: it is switched off by {by}, unless its fence devices already report it as off.",
+            $"Each request to the devices may take {Duration(offWithin)} (off_within).",
+        ];
+        if (turn > TimeSpan.Zero) sentences.Add($"{by} waits {Duration(turn)} for its turn (fencing.delay).");
+        if (turn > TimeSpan.Zero && hasPower) sentences.Add($"If {name} can still reach the fence devices of {by}, it may fence {by} first.");
+        if (fencing.IsUntested) sentences.Add($"The devices have not been tested yet: run mbr fence test {name} on {by}.");
+        if (reset is { } fallback)
+        {
+            sentences.Add($"If no device responds, the cluster waits {Duration(fallback)} for the watchdog.");
+            (shortest, longest) = (shortest < fallback ? shortest : fallback, fallback);
+        }
+
+        return new(fencing.Resources, shortest, longest, string.Join(' ', sentences));
+    }
+
+    private static string Duration(TimeSpan time) => FormattableString.Invariant($"{time.TotalSeconds:0.#}s");
+
+    private static TimeSpan Later(TimeSpan one, TimeSpan other) => one > other ? one : other;
+}

@@ -1,0 +1,58 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Tests.Problems;
+using Membership.Daemon.WhatIf;
+using Membership.Failover;
+using Membership.Links;
+
+namespace Membership.Daemon.Tests.WhatIf;
+
+/// <summary>The downtime that <c>mbr whatif</c> predicts includes every known wait for fencing.</summary>
+public sealed class FencingWaitTests
+{
+    private static readonly ClusterConfiguration Plain = new Scene(2).Facts.Configuration;
+
+    private static readonly ClusterConfiguration Pair = Plain with
+    {
+        Fencing = Plain.Fencing with { Delay = TimeSpan.FromSeconds(30) },
+        Nodes = [.. Plain.Nodes.Select(static node => node with { Fence = [[Device]] })],
+    };
+
+    private static readonly FencingForecast ByDevice = new(new NodeId(1), ["db"]) { Executor = new NodeId(2) };
+    private static readonly TimeSpan Expiry = FencingWait.LeaseExpiry(Pair);
+
+    private static FenceDevice Device => new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
+
+    [Fact]
+    public void A_partitioned_pair_waits_for_the_turn_of_the_survivor()
+    {
+        var wait = FencingWait.Of(ByDevice with { Turn = 1 }, Pair, hasPower: true);
+
+        Assert.Equal((TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(40)), (wait.Shortest, wait.Longest));
+        Assert.Contains("n2 waits 30s for its turn (fencing.delay)", wait.Note, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void After_a_power_loss_the_turn_matters_only_if_the_device_still_reports_on()
+    {
+        var wait = FencingWait.Of(ByDevice with { Turn = 2 }, Pair, hasPower: false);
+
+        Assert.Equal((Expiry, TimeSpan.FromSeconds(70)), (wait.Shortest, wait.Longest));
+    }
+
+    [Fact]
+    public void A_majority_waits_for_the_lease_and_the_device()
+    {
+        var wait = FencingWait.Of(ByDevice, Pair, hasPower: true);
+
+        Assert.Equal((Expiry, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
+        Assert.Contains("switched off by n2", wait.Note, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Without_a_device_the_watchdog_time_is_part_of_the_downtime()
+    {
+        var wait = FencingWait.Of(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, Pair, hasPower: false);
+
+        Assert.Equal((Expiry + TimeSpan.FromSeconds(24), Expiry + TimeSpan.FromSeconds(24)), (wait.Shortest, wait.Longest));
+    }
+}
