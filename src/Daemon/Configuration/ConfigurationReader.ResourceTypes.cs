@@ -28,7 +28,7 @@ internal sealed partial class ConfigurationReader
     private static readonly (string Type, string[] Words)[] Types =
     [
         ("systemd", ["unit", "check", "check_timeout", "start_timeout"]),
-        ("script", ["script", "arguments", "status", "environment", "check", "check_timeout", "start_timeout"]),
+        ("script", ["script", "arguments", "status", "monitor", "environment", "check", "check_timeout", "start_timeout"]),
         ("process", ["command", "directory", "environment", "check", "check_command", "check_timeout", "start_timeout"]),
         ("ip", ["address", "interface"]),
         ("hook", ["started", "stopped", "environment"]),
@@ -90,6 +90,12 @@ internal sealed partial class ConfigurationReader
         if (ReadArguments(map) is { Count: > 0 } arguments) settings["arguments"] = arguments;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
         if (map.Choice("status", false, ("exit-code", false), ("text", true))) settings["status_is_text"] = true;
+        if (!map.Flag("monitor", true))
+        {
+            settings["monitor"] = false;
+            if (map.Find("exclusive") is not (null or YamlScalar { Text: "false" })) settings["confirms_stop"] = true;
+            if (map.Find("check") is not null) map.Add("check", "has no effect with monitor: false, which turns the periodic status off. Delete one of them.");
+        }
         ReadServiceTimes(map, settings);
         return settings;
     }

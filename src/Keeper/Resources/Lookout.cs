@@ -74,6 +74,7 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
         try
         {
             var settings = ScriptSettings.Parse(script.Settings);
+            if (!settings.Monitor) return false;   // its status may have side effects, or always report a running service
             var service = new ScriptService(settings);
             var (how, text) = await answers.AskAsync(children, new ProgramStart(service.Status, "/", ProgramEnvironment.Of(service.Environment, SystemdService.LookMark)), TimeSpan.FromMilliseconds(settings.CheckTimeoutMs));
             return how is { } ended && service.Read(ended, text).State == ServiceState.Running && !await IsMaskedAsync(service, answers);

@@ -18,6 +18,12 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     /// <summary>heartbeat reads standard output alone: a warning beside it says nothing about the service.</summary>
     private static readonly string[] WithoutErrors = ["/bin/sh", "-c", "exec \"$@\" 2>/dev/null", "sh"];
 
+    /// <summary>heartbeat calls scripts from a shell, which also runs those without a #! line.</summary>
+    private static readonly string[] ThroughShell = ["/bin/sh", "-c", "exec \"$@\"", "sh"];
+
+    /// <summary>heartbeat repeats a failed stop this often before it trusts the status.</summary>
+    private const int StopRetries = 10;
+
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     // The shell's own words for a program that it cannot execute, and that is not there.
@@ -26,6 +32,9 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     /// <summary>Where a script is looked for that is named without its path.</summary>
     public static readonly IReadOnlyList<string> Places = ["/etc/membership/resource.d", "/etc/ha.d/resource.d", "/etc/init.d", "/etc/ha.d", "/etc/ha.d/rc.d", "/etc/rc.d/init.d"];
+
+    private int _failedStops;
+    private bool _statusDeniedRunning;   // the last status stated that nothing runs, and did not merely omit "running"
 
     public string Name => $"script {settings.Script}";
 
@@ -53,6 +62,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     {
         var line = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault() is { } last ? OneLine.Of(last, OneLine.WordsMax) : null;
         var state = settings.StatusIsText ? ByText(how, text) : ByCode(how);
+        _statusDeniedRunning = how.ExitCode is 3 or 7 || NotRunning().IsMatch(text) || text.Contains("stopped", StringComparison.OrdinalIgnoreCase);
         if (settings.StatusIsText && state != ServiceState.Unknown) return new ServiceAnswer(state, $"says: {line ?? "nothing"}");
         var says = state switch
         {
@@ -61,6 +71,19 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
             _ => "does not say whether it runs",
         };
         return new ServiceAnswer(state, $"{says}: its status {how}{(line is null ? "" : $" and said: {line}")}");
+    }
+
+    /// <summary>Decides whether the service is stopped. Without monitoring the exit code of the stop counts first, as with heartbeat.</summary>
+    /// <param name="stop">The stop command that has just exited.</param>
+    /// <param name="ask">Calls the status.</param>
+    public async Task<ServiceAnswer> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceAnswer>> ask)
+    {
+        if (settings.Monitor) return await ask();
+        if (stop.How.IsSuccess) return settings.ConfirmsStop && !stop.RanBeforeStart ? await ask() : new ServiceAnswer(ServiceState.Stopped, "was stopped");
+        var answer = await ask();
+        if (answer.State != ServiceState.Stopped || _statusDeniedRunning) return answer;
+        var isGivenUp = !settings.ConfirmsStop && (stop.IsLast || ++_failedStops > StopRetries);
+        return isGivenUp ? answer : new ServiceAnswer(ServiceState.Unknown, $"does not report that it is stopped, and its stop {stop.How}");
     }
 
     /// <summary>By the Linux Standard Base, "Init Script Actions": 4 is "unknown". Scripts that pass on what another program ends with have codes of their own for "no", as mountpoint has 32; from 126 on it is a shell that says why there is no answer.</summary>
@@ -81,7 +104,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         && (text.Contains("running", StringComparison.OrdinalIgnoreCase) || text.Contains("OK", StringComparison.Ordinal));
 
     /// <exception cref="ResourceException">There is no such script.</exception>
-    private List<string> Do(string action) => [Find(), .. settings.Arguments ?? [], action];
+    private List<string> Do(string action) => [.. settings.Monitor ? [] : ThroughShell, Find(), .. settings.Arguments ?? [], action];
 
     /// <summary>Each time anew: a script may come or go while the keeper runs.</summary>
     private string Find() => settings.Script[0] == '/'

@@ -40,11 +40,15 @@ internal sealed record SystemdSettings(string Unit) : ServiceTimes
 /// <param name="Arguments">Before the action.</param>
 /// <param name="Environment">Variables beside those it gets from the keeper.</param>
 /// <param name="StatusIsText">Its status is what it prints, as heartbeat understands it; false: its exit code, as of an init script.</param>
+/// <param name="Monitor">False: its status is called only around its start and stop, as heartbeat does.</param>
+/// <param name="ConfirmsStop">Without <paramref name="Monitor"/>: it is exclusive, so a doubtful stop counts as failed.</param>
 internal sealed record ScriptSettings(
     string Script,
     IReadOnlyList<string>? Arguments = null,
     IReadOnlyDictionary<string, string>? Environment = null,
-    bool StatusIsText = false) : ServiceTimes
+    bool StatusIsText = false,
+    bool Monitor = true,
+    bool ConfirmsStop = false) : ServiceTimes
 {
     /// <summary>Reads and checks them.</summary>
     /// <exception cref="ResourceException">Names the first mistake.</exception>
