@@ -50,6 +50,7 @@ public sealed partial class FailoverNode : ISmallTable
     private readonly Reminders _reminders = new();
     private KeeperState _keeper;
     private IReadOnlyList<string> _failedProbes = [];
+    private bool _owesProbes;   // they changed while this node was in no live view
     private bool _isLeaving;
     private bool _isLive;
     private bool _hasChanged;
@@ -110,7 +111,16 @@ public sealed partial class FailoverNode : ISmallTable
     {
         if (failed.SequenceEqual(_failedProbes)) return;
         _failedProbes = failed;
-        Say(new Operation.Probed(failed), effects);
+        _owesProbes = true;
+        SayProbes(effects);
+    }
+
+    /// <summary>Without quorum only the newest result is kept: a flapping probe would fill the queue of operations within days.</summary>
+    private void SayProbes(IFailoverEffects effects)
+    {
+        if (!_owesProbes || !_isLive) return;
+        _owesProbes = false;
+        Say(new Operation.Probed(_failedProbes), effects);
     }
 
     /// <summary>A deadline came.</summary>
@@ -140,6 +150,7 @@ public sealed partial class FailoverNode : ISmallTable
         }
 
         TellDone(effects);
+        SayProbes(effects);
         SayBeside(effects);
         SayTroubles(effects);
         TryAgain(effects);

@@ -7,6 +7,9 @@ internal sealed class Reassembly
     /// <summary>Frames of one peer that may be incomplete at a time.</summary>
     public const int FramesMax = 4;
 
+    /// <summary>No piece is overtaken by this many frames. A number that seems older has wrapped while this node was not a target.</summary>
+    private const uint BehindMax = 1 << 20;
+
     private readonly Slot?[] _slots = new Slot?[FramesMax];
     private uint _newest;
     private bool _any;
@@ -57,7 +60,7 @@ internal sealed class Reassembly
         var slot = _slots[index] ??= new Slot();
         if (slot.IsUsed && slot.Header.Frame == header.Frame) return slot;
         var behind = unchecked(_newest - header.Frame);
-        if (_any && behind is > 0 and < uint.MaxValue / 2)
+        if (_any && behind is > 0 and < BehindMax)
         {
             if (behind >= FramesMax || (slot.IsUsed && unchecked(slot.Header.Frame - header.Frame) < uint.MaxValue / 2)) return null;
         }

@@ -263,15 +263,12 @@ public sealed partial class TotemNode
             return;
         }
 
-        _mergeBackoff = _mergeBackoff == TimeSpan.Zero ? MergeBackoffMin : _mergeBackoff * 2 < MergeBackoffMax ? _mergeBackoff * 2 : MergeBackoffMax;
+        _mergeBackoff = MergeBackoff.After(_mergeBackoff);
         foreach (var peer in _peers)
         {
-            if (peer.IsGathering) peer.RebuffedUntil = now + MergeBackoffMin;
+            if (peer.IsGathering) peer.RebuffedUntil = now + MergeBackoff.Min;
         }
     }
-
-    private static readonly TimeSpan MergeBackoffMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MergeBackoffMax = TimeSpan.FromSeconds(30);
 
     private TimeSpan _mergeBackoff;
     private bool _isMerging;

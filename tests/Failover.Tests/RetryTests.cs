@@ -103,6 +103,34 @@ public sealed class RetryTests
         Assert.Equal("app@1 running", cluster.Resources);
     }
 
+    [Fact]
+    public void A_probe_that_flaps_for_days_without_quorum_does_not_fill_the_queue_of_operations()
+    {
+        var cluster = Cluster.Formed(3, "app prefer=3 probes=ping failback=always");
+        cluster.Views([1, 2], [3]);
+        cluster.Run(3);
+        for (var change = 0; change <= 70_000; change++) cluster[3].FailProbes(change % 2 == 0 ? ["ping"] : []);
+        var before = cluster.Messages;
+
+        cluster.Views([1, 2, 3]);
+        cluster.Run(10);
+
+        Assert.InRange(cluster.Messages - before, 1, 20);
+        Assert.Equal("app@1 running", cluster.Resources);
+    }
+
+    [Fact]
+    public void The_pause_between_fruitless_fence_queries_stays_at_a_minute_for_a_year()
+    {
+        var errand = new Errand(new PowerTarget(new NodeId(2), TimeSpan.FromMinutes(10), StaysOff: false), default);
+        errand.Begin(PowerNeed.Knowledge, absence: 1, default, ShotTurn.None);
+        var last = errand.Next;
+
+        for (var round = 0; round < 366 * 24 * 60; round++) errand.Take(PowerAnswer.Unknown, last = errand.Next, TimeSpan.FromHours(1));
+
+        Assert.Equal(TimeSpan.FromMinutes(1), errand.Next - last);
+    }
+
     private static void FailEverywhere(Cluster cluster, string name, int owner = 1)
     {
         foreach (var machine in cluster.Machines) machine.Broken.Add(name);

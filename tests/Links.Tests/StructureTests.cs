@@ -44,6 +44,18 @@ public sealed class StructureTests
     }
 
     [Fact]
+    public void Frames_are_accepted_after_the_sender_has_used_half_of_all_numbers_for_other_peers()
+    {
+        var reassembly = new Reassembly();
+        var frame = SendTests.Bytes(200);
+        Add(reassembly, 1, 0, frame, out _);
+
+        Add(reassembly, 3u << 30, 0, frame, out _);
+
+        Assert.Equal(Reassembly.Outcome.Complete, Add(reassembly, 3u << 30, 1, frame, out _));
+    }
+
+    [Fact]
     public void Frame_numbers_wrap_around()
     {
         var reassembly = new Reassembly();

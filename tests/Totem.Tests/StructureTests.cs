@@ -171,6 +171,27 @@ public sealed class StructureTests
     }
 
     [Fact]
+    public void The_hold_down_stays_at_a_minute_for_years_of_flapping()
+    {
+        var (holdDown, at, time) = (new HoldDown(), new Instant(0), TimeSpan.Zero);
+
+        for (var strike = 0; strike < 2_000_000; strike++) at += time = strike % 7 == 6 ? holdDown.Deaf(at) : holdDown.Strike(at);
+
+        Assert.Equal(TimeSpan.FromMinutes(1), time);
+    }
+
+    [Fact]
+    public void The_merge_back_off_doubles_to_half_a_minute_and_stays_there()
+    {
+        var delay = TimeSpan.Zero;
+
+        var delays = Enumerable.Range(0, 100_000).Select(_ => (delay = MergeBackoff.After(delay)).TotalSeconds).ToList();
+
+        Assert.Equal([1, 2, 4, 8, 16], delays.Take(5));
+        Assert.Equal([30], delays.Skip(5).Distinct());
+    }
+
+    [Fact]
     public void The_visit_allowance_keeps_to_window_visit_and_share()
     {
         var flow = new FlowControl(100_000, 40_000);

@@ -13,6 +13,9 @@ namespace Membership.Daemon.Chronicle;
 /// <summary>Makes sentences of what the ring, the resources and operators report, where something has happened that somebody may ask about later. One caller at a time.</summary>
 internal sealed class Chronicler
 {
+    /// <summary>Fencing operations remembered as recorded; beyond this, those that the cluster has forgotten are dropped.</summary>
+    private const int ShotsMax = 1024;
+
     /// <summary>A link that is down with its whole node is no story of its own.</summary>
     private static readonly TimeSpan LinkSettles = TimeSpan.FromSeconds(3);
 
@@ -83,6 +86,8 @@ internal sealed class Chronicler
         }
 
         _knowsMachines = true;
+        if (_shots.Count < ShotsMax) yield break;
+        _shots.IntersectWith(state.Machines.SelectMany(static machine => machine.Shots.Select(shot => (machine.Node, shot.Era, shot.Step))));
     }
 
     /// <summary>The cluster goes by this configuration now; resources are told by themselves.</summary>

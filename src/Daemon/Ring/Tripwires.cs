@@ -291,7 +291,7 @@ internal sealed unsafe class Tripwires : IDisposable
         ref var wire = ref _outgoing[position];
         wire.Next = now + _retry;
         wire.Stage = Stage.Idle;
-        var book = _books[wire.Attempts++ % _books.Count];
+        var book = _books[(int)(wire.Attempts++ % _books.Count)];
         wire.Descriptor = Open(book[position].Family);
         if (wire.Descriptor < 0) return;
 
@@ -350,7 +350,7 @@ internal sealed unsafe class Tripwires : IDisposable
     {
         public int Descriptor;
         public Stage Stage;
-        public int Attempts;
+        public long Attempts;
         public Instant Next;
     }
 
