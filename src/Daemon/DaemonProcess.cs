@@ -112,7 +112,9 @@ internal sealed class DaemonProcess
 
     private async Task<int> RunAsync()
     {
+        using var failures = BackgroundLog.Watch(_logger, _stop, static exception => exception is RingStoppedException);
         var logging = _ringLog.RunAsync();
+        logging.StopOnFailure("the log of the ring");
         using var term = Signals.On(PosixSignal.SIGTERM, () => _stop.TrySetResult(Terminated));
         using var interrupt = Signals.On(PosixSignal.SIGINT, () => _stop.TrySetResult("SIGINT"));
         using var hangup = Signals.On(PosixSignal.SIGHUP, _configurationFeed.AskToRead);
@@ -165,7 +167,7 @@ internal sealed class DaemonProcess
         _manager.Ready($"node {_self.Name} of {_configuration.Cluster}: looking for the others");
 
         using var ends = new CancellationTokenSource();
-        var keeping = Task.WhenAll(abilities.SelectMany(ability => ability.Start(ends.Token)).Select(StopOnFailure).ToList());
+        var keeping = Task.WhenAll(abilities.SelectMany(ability => ability.Start(ends.Token)).Select(loop => BackgroundLog.SuperviseAsync(loop, _stop)).ToList());
         await Task.WhenAny(_stop.Task, node.Host.Completion);
         var signal = _stop.Task.IsCompleted ? await _stop.Task : null;
         _manager.Stopping();
@@ -247,19 +249,6 @@ internal sealed class DaemonProcess
         var machine = new MachineLook(_configuration.File, _line.StateDirectory, TimeProvider.System);
         var look = new ProblemLook(_self, _current, status, _kept.Verdicts, resources, () => ProcessSample.Take(_counters, _configuration.KeyFile, _line.StateDirectory), machine, node.Sentences, _problems, reload, _line.AllowFaultInjection);
         return new ProblemWatch(node.Host, _problems, look.TakeAsync, TimeProvider.System, hidden, look.Pulse);
-    }
-
-    // A half-alive daemon is worse than a dead one: the first loop that fails ends the process (exit code 70).
-    private async Task StopOnFailure(Task loop)
-    {
-        try
-        {
-            await loop;
-        }
-        catch (Exception failure)
-        {
-            _stop.TrySetException(failure);
-        }
     }
 
     private StateDirectory OpenState()

@@ -29,7 +29,11 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
             {
                 var socket = await listener.AcceptAsync(cancellationToken);
                 served.RemoveAll(static connection => connection.IsCompleted);
-                if (Interlocked.Increment(ref _connections) <= ConnectionsMax) served.Add(ServeAsync(socket, cancellationToken));
+                if (Interlocked.Increment(ref _connections) <= ConnectionsMax)
+                {
+                    served.Add(ServeAsync(socket, cancellationToken));
+                    served[^1].LogOnFailure("a connection of the daemon");   // the daemon connects again
+                }
                 else
                 {
                     Interlocked.Decrement(ref _connections);
@@ -48,6 +52,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         await using var stream = new NetworkStream(socket, ownsSocket: true);
         var events = Channel.CreateBounded<KeeperEvent>(new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
         var writing = WriteAsync(stream, events.Reader);
+        writing.StopOnFailure("writing to the daemon");   // the daemon would give orders and never get an answer
         try
         {
             await ReadAsync(new LineReader(stream), events.Writer, cancellationToken);
@@ -65,7 +70,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         {
             events.Writer.TryComplete();
             power.Lose(events.Writer);
-            await writing;
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Interlocked.Decrement(ref _connections);
         }
     }
@@ -75,8 +80,8 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
-            else if (command is KeeperCommand.Probe probe) _ = probes.AnswerAsync(probe, events);   // some take seconds
-            else if (command is KeeperCommand.Power order && holdings.Obeys(events)) _ = power.AnswerAsync(order, events);
+            else if (command is KeeperCommand.Probe probe) probes.AnswerAsync(probe, events).LogOnFailure("a probe");   // some take seconds
+            else if (command is KeeperCommand.Power order && holdings.Obeys(events)) power.AnswerAsync(order, events).LogOnFailure("a fence order");
             else holdings.Obey(command, events);
         }
     }

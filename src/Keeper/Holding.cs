@@ -81,7 +81,11 @@ internal sealed partial class Holding
     /// <summary>Begins its life and returns at once.</summary>
     /// <param name="predecessors">Complete when nothing else runs under its name.</param>
     /// <param name="isAdopted">An earlier keeper has started it.</param>
-    public void Begin(Task predecessors, bool isAdopted) => Life = Task.Run(() => LiveAsync(predecessors, isAdopted));
+    public void Begin(Task predecessors, bool isAdopted)
+    {
+        Life = Task.Run(() => LiveAsync(predecessors, isAdopted));
+        Life.StopOnFailure($"supervising {Record.Name}");   // nobody would stop the resource, or report that it has stopped
+    }
 
     private async Task LiveAsync(Task predecessors, bool isAdopted)
     {
@@ -99,7 +103,9 @@ internal sealed partial class Holding
     private async Task<bool> LacksNowAsync()
     {
         var looking = Task.Run(() => _resource.IsPossible);
-        return await Task.WhenAny(looking, Task.Delay(LookMax)) != looking || !await looking;
+        looking.LogOnFailure($"checking what {Record.Name} needs");
+        await Task.WhenAny(looking, Task.Delay(LookMax));
+        return !looking.IsCompletedSuccessfully || !await looking;
     }
 
     /// <summary>Whoever says that nothing is left must know it: what fails is tried again.</summary>

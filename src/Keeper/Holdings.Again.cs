@@ -19,7 +19,7 @@ internal sealed partial class Holdings
         {
             // A pause would not help it: it goes to another node at once, and is tried here when this one has what it lacks.
             _restarts.Reset(ended.Name);
-            _ = AwaitMeansAsync(ended, isPossible);
+            AwaitMeansAsync(ended, isPossible).LogOnFailure($"waiting for what {ended.Name} lacks");
             return;
         }
 

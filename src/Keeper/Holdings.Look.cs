@@ -24,6 +24,7 @@ internal sealed partial class Holdings
         _sought.Clear();
         if (!_looking.IsCompleted) return;
         _looking = Task.Run(() => LookAsync(number, all));
+        _looking.LogOnFailure("the search for unmanaged resources");
     }
 
     private async Task LookAsync(ulong number, KeeperCommand.Seek[] all)
@@ -41,7 +42,9 @@ internal sealed partial class Holdings
                 TellSeen();
             }
 
-            if (_telling.IsCompleted) _telling = Task.Run(() => lookout.TellSystemdAsync([.. all, .. held]));   // systemd takes its time; the next look tells it what this one does not
+            if (!_telling.IsCompleted) return;   // systemd takes its time; the next look tells it what this one does not
+            _telling = Task.Run(() => lookout.TellSystemdAsync([.. all, .. held]));
+            _telling.LogOnFailure("updating the systemd drop-ins");
         }
         catch (ResourceException e)
         {

@@ -42,13 +42,20 @@ internal static class KeeperProcess
 
         var log = new KeeperLog(Console.Error);
         if (!Posix.TryBecomeSubreaper()) log.Say($"processes that leave their parents may not be found: {Posix.Describe(Posix.Errno)}");
+        var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var failures = BackgroundTasks.Watch(failure =>
+        {
+            var outcome = failure.IsFatal ? "the keeper stops, and the next one takes over what is held" : "the keeper keeps running";
+            log.Say($"{failure.Work} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
+            if (failure.IsFatal) fatal.TrySetResult(ExitCode.Internal);
+        });
         try
         {
             Directory.CreateDirectory(line.Directory, OwnerOnly);
             // Lock and page belong to the process until its very end: threads use them that nobody waits for.
             var taken = Take(line.Directory);
             var page = LeasePage.Create(KeeperDirectory.Lease(line.Directory));
-            var code = await ServeAsync(line, page, watchdogs, log);
+            var code = await await Task.WhenAny(ServeAsync(line, page, watchdogs, log), fatal.Task);
             GC.KeepAlive(taken);
             return code;
         }
@@ -76,6 +83,7 @@ internal static class KeeperProcess
         using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Leave);
         var manager = ServiceManager.OfThisProcess((state, why) => log.Say($"the service manager does not hear {state}: {why}"));
         var feeding = FeedWatchdogAsync(manager, end.Token);   // to go on with what is held may take longer than it waits
+        feeding.StopOnFailure("feeding the service manager's watchdog");
         var stateFile = Path.Combine(line.Directory, StateName);
         var earlier = HoldFile.Read(stateFile);
         var lease = new LeaseWatch(page, earlier.Breaks);
@@ -97,6 +105,7 @@ internal static class KeeperProcess
         var server = new DaemonServer(listener, holdings, new ProbeRuns(children), power, log);
         var serving = server.RunAsync(end.Token);
         var idle = line.IdleExit ? IdleAsync(() => holdings.IsEmpty && !power.IsLeased && !server.IsConnected, end.Token) : Task.Delay(Timeout.Infinite, end.Token);
+        idle.StopOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, asked.Task) == serving) await serving;
         var isForGood = asked.Task.IsCompleted && await JobAsync(line.Directory, children) == UnitJob.Stop;
         if (isForGood)

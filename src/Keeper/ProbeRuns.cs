@@ -39,7 +39,7 @@ internal sealed class ProbeRuns(Children children)
                 Interlocked.Increment(ref _waitedFor);
                 var outcome = SucceedsAsync(process, ended, limit);
                 _running.Add(name, outcome);
-                _ = ForgetAsync(name, ended);
+                ForgetAsync(name, ended).LogOnFailure("waiting for the end of a probe");
                 return outcome;
             }
             catch (ResourceException)

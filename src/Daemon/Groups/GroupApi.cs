@@ -6,6 +6,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
+using Membership.KeeperContract;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -86,6 +87,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         await ends.CancelAsync();
         await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (isCutShort || cutReason is not null) await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (cutReason is not null) Task.WhenAll(writing, reading).LogOnFailure("a group session that was disconnected");
         if (cutReason is null) await Task.WhenAll(writing, reading);
         else if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{cutReason} {GroupResumption.SessionGoesOnWithoutCut}").ToException();
     }
@@ -141,6 +143,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         var isCutShort = !writing.IsCompleted;
         await ends.CancelAsync();
         await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        writing.LogOnFailure("a group watch that was disconnected");
         if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{cutReason} Watch again after the position of the last event that came.").ToException();
     }
 

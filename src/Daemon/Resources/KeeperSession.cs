@@ -93,7 +93,7 @@ internal sealed class KeeperSession(
             var lookout = new LookoutOrders(node, link, host, feed, time);
             var guard = new KeeperWatchdog(node, link, host, feed, watchdog, logger, time);
             var wasThere = false;
-            List<Task> work = [sending];
+            List<Task> work = [Essential(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
             var next = events.MoveNextAsync().AsTask();
             if (!await ComesInTimeAsync(next, ended.Token)) await GiveUpAsync(cancellationToken);
@@ -107,12 +107,16 @@ internal sealed class KeeperSession(
                     feed.Power.Begin(first.Fences ? link.SendAsync : null);
                 }
 
-                if (events.Current is KeeperEvent.Leaving) work.Add(LetGoAsync(link, ended.Token));   // what it says meanwhile is heard
+                if (events.Current is KeeperEvent.Leaving) work.Add(Essential(LetGoAsync(link, ended.Token)));   // what it says meanwhile is heard
                 else if (events.Current is KeeperEvent.Probed probed) feed.Probes.Take(probed);
                 else if (events.Current is KeeperEvent.Powered powered) feed.Power.Take(powered);
                 else if (events.Current is KeeperEvent.Seen seen) await lookout.TakeAsync(seen, cancellationToken);
                 else if (events.Current is KeeperEvent.Guarded guarded) await guard.TakeAsync(guarded, cancellationToken);
-                else if (events.Current is KeeperEvent.Holding { Version: not null } holding) work.AddRange([lookout.RunAsync(ended.Token), guard.RunAsync(holding, ended.Token), GreetAsync(holding, guard, Task.WhenAll(lookout.First, guard.First), ended.Token)]);
+                else if (events.Current is KeeperEvent.Holding { Version: not null } holding)
+                {
+                    work.AddRange([Essential(lookout.RunAsync(ended.Token)), Essential(guard.RunAsync(holding, ended.Token))]);
+                    work.Add(Essential(GreetAsync(holding, guard, Task.WhenAll(lookout.First, guard.First), ended.Token)));
+                }
                 else await TakeAsync(events.Current, cancellationToken);
             }
 
@@ -123,6 +127,13 @@ internal sealed class KeeperSession(
             await host.ActAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);   // after the last word of this connection, and before the next one takes orders
             return wasThere;
         }
+    }
+
+    /// <summary>The task is awaited only when the connection ends, which may be never: its failure must stop the daemon at once.</summary>
+    private static Task Essential(Task work)
+    {
+        work.StopOnFailure("the session with the keeper");
+        return work;
     }
 
     /// <summary>The first word of a connection comes while this node is patient. A frozen keeper takes connections and says nothing; the word may still come when it wakes.</summary>

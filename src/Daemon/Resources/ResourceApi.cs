@@ -4,6 +4,7 @@ using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.Grpc.Errors;
+using Membership.KeeperContract;
 using Membership.Links;
 using Proto = Membership.V1;
 
@@ -91,7 +92,8 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
         finally
         {
             await ends.CancelAsync();
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a call that breaks is over, and nobody hears why
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            reading.LogOnFailure("reading the requests of a consumer");
         }
     }
 

@@ -5,6 +5,7 @@ using Membership.Daemon.Counting;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Server;
+using Membership.KeeperContract;
 using Membership.Totem;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
@@ -129,6 +130,7 @@ internal sealed class MembershipApi(
         {
             await abandoned.CancelAsync();
             await ((Task)submitting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // what ended the writing is what counts
+            submitting.LogOnFailure("submitting the messages of a multicast call");
             throw;
         }
         await submitting;

@@ -51,8 +51,10 @@ internal sealed class PowerOrders
         _lease.Wake();
         // Looked at when its end is watched for: an end in between is seen by one of the two.
         if (!IsCovered(order)) order.Stop(LeaseIsOver);
-        var answer = await order.RunAsync(earlier, _directory, run, _children);
-        Remove(order);
+        var running = order.RunAsync(earlier, _directory, run, _children);
+        await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Remove(order);   // also after an exception, or it would count against OrdersMax for ever
+        var answer = await running;
         if (command.Action != PowerAction.Status || answer.Silent is not null) _log.Say($"power of {command.Node}: {command.Action}: {answer.State}: {answer.Reason}");
         from.TryWrite(answer);
     }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Membership.Daemon.Ring;
 using Membership.Grpc.Unix;
+using Membership.KeeperContract;
 
 namespace Membership.Daemon.Streams.Lanes;
 
@@ -43,6 +44,7 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
         File.SetUnixFileMode(path, mode);   // nobody can connect before the next line
         _listener.Listen();
         _accepting = AcceptAsync();
+        _accepting.StopOnFailure("accepting connections on the lane socket");
     }
 
     /// <inheritdoc/>
@@ -73,7 +75,7 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
                 await _strangers.WaitAsync(_closes);
                 try
                 {
-                    _ = LetInAsync(await _listener.AcceptAsync(_closes));
+                    LetInAsync(await _listener.AcceptAsync(_closes)).LogOnFailure("admitting a client to its lane");
                 }
                 catch (SocketException)
                 {

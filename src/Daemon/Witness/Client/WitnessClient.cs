@@ -5,6 +5,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Rule;
 using Membership.Grpc.Tls;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Totem;
 using Membership.V1;
@@ -195,7 +196,11 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         if (_lease.Ring != RingId.None)
         {
             if (_session is null && _ending.IsCompleted && now >= _retryAt) Begin(now);
-            if (_heuristics is null && hasHeuristics && now >= _heuristicsDue) _heuristics = RunHeuristicsAsync(_lease.Ring, cancellationToken);
+            if (_heuristics is null && hasHeuristics && now >= _heuristicsDue)
+            {
+                _heuristics = RunHeuristicsAsync(_lease.Ring, cancellationToken);
+                _heuristics.StopOnFailure("running the witness heuristics");   // their last result would be reported for ever
+            }
         }
 
         await PublishAsync(cancellationToken);
@@ -255,6 +260,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         _lease.Begin(now);
         _session = new Session();
         _session.Task = RunAsync(_session, _settings);
+        _session.Task.LogOnFailure("the session with the witness");   // it is replaced when it has been silent for a lease
     }
 
     private async Task RunAsync(Session session, WitnessSettings settings)

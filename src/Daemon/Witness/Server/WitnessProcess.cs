@@ -45,6 +45,7 @@ internal static class WitnessProcess
         var listener = new TlsListener(configuration.Listen, credentials) { Refused = refusals.Add };
 
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var failures = BackgroundLog.Watch(logger, stop, isShutdown: static _ => false);
         using var term = Signals.On(PosixSignal.SIGTERM, () => stop.TrySetResult("SIGTERM"));
         using var interrupt = Signals.On(PosixSignal.SIGINT, () => stop.TrySetResult("SIGINT"));
         using var hangup = Signals.On(PosixSignal.SIGHUP, listener.Refresh);

@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Membership.Daemon.Base;
+using Membership.KeeperContract;
+using Microsoft.Extensions.Logging;
+
+namespace Membership.Daemon.Tests;
+
+/// <summary>Failures are reported to the whole process, so no daemon of another test may run meanwhile.</summary>
+[CollectionDefinition(nameof(BackgroundLogTests), DisableParallelization = true)]
+public sealed class BackgroundLogIsolation;
+
+/// <summary>What becomes of the exception of a task that nobody awaits.</summary>
+[Collection(nameof(BackgroundLogTests))]
+public sealed class BackgroundLogTests : IDisposable
+{
+    private readonly ErrorLog _log = new();
+    private readonly TaskCompletionSource<string> _stop = new();
+    private readonly InvalidOperationException _bug = new("a bug");
+    private readonly IDisposable _watch;
+
+    public BackgroundLogTests() => _watch = BackgroundLog.Watch(_log, _stop, static exception => exception is TimeoutException);
+
+    public void Dispose() => _watch.Dispose();
+
+    [Fact]
+    public async Task A_task_that_fails_later_is_logged_and_the_process_keeps_running()
+    {
+        var work = new TaskCompletionSource();
+        work.Task.LogOnFailure("a probe");
+
+        work.SetException(_bug);
+
+        await _log.Logged(_bug).WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.False(_stop.Task.IsCompleted);
+    }
+
+    [Fact]
+    public void An_essential_task_that_fails_stops_the_process()
+    {
+        Task.FromException(_bug).StopOnFailure("a loop");
+
+        Assert.True(_log.Logged(_bug).IsCompleted);
+        Assert.Same(_bug, _stop.Task.Exception?.InnerException);
+    }
+
+    [Fact]
+    public void A_lost_connection_and_a_shutdown_are_not_errors()
+    {
+        var (lost, shutdown) = (new IOException("connection reset"), new TimeoutException());
+
+        Task.FromException(lost).LogOnFailure("a read");
+        Task.FromException(shutdown).StopOnFailure("a loop");
+        Task.FromCanceled(new CancellationToken(true)).StopOnFailure("a loop");
+
+        Assert.Equal((false, false, false), (_log.Logged(lost).IsCompleted, _log.Logged(shutdown).IsCompleted, _stop.Task.IsCompleted));
+    }
+
+    [Fact]
+    public async Task A_loop_that_fails_while_the_daemon_is_stopping_is_logged()
+    {
+        _stop.SetResult("SIGTERM");
+
+        await BackgroundLog.SuperviseAsync(Task.FromException(_bug), _stop);
+
+        Assert.True(_log.Logged(_bug).IsCompleted);
+    }
+
+    [Fact]
+    public void A_failed_task_that_nobody_observed_is_logged_when_it_is_collected()
+    {
+        Abandon(_bug);
+
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+
+        Assert.True(_log.Logged(_bug).IsCompleted);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void Abandon(Exception exception) => _ = Task.FromException(exception);
+
+    private sealed class ErrorLog : ILogger
+    {
+        private readonly ConcurrentDictionary<Exception, TaskCompletionSource> _errors = new();
+
+        public Task Logged(Exception exception) => Of(exception).Task;
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (logLevel == LogLevel.Error && eventId.Id == 6920 && exception is not null) Of(exception).TrySetResult();
+        }
+
+        private TaskCompletionSource Of(Exception exception) => _errors.GetOrAdd(exception, static _ => new TaskCompletionSource());
+    }
+}
