@@ -211,8 +211,21 @@ public class PowerTests
         var answer = await DoAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 8000)]);
 
         Assert.Equal(PowerState.Off, answer.State);
-        Assert.Contains("its off timed out (off_within is 8s;", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains("its off had not returned yet", answer.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.Marked());
+    }
+
+    [Fact]
+    public async Task A_slow_off_is_not_killed_to_make_time_for_the_confirmation()
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        using var device = new StandInDevice("1");
+        // The power is cut only after the confirming status query has begun.
+        device.Hook("on-off", $"until [ $(grep -c status {device.Folder}/log) -ge 2 ]; do sleep 0.01; done");
+
+        await DoAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 12_000)]);
+
+        Assert.False(device.IsOn("1"));
     }
 
     [Fact]

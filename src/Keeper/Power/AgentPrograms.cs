@@ -57,8 +57,9 @@ internal sealed class AgentPrograms
 
     /// <summary>Runs a program for what it says. Without a status: it took too long and was killed.</summary>
     /// <param name="input">What it reads. No other process sees that.</param>
+    /// <param name="stop">Kills the program before its time limit.</param>
     /// <exception cref="ResourceException">It cannot be run, or nothing may be run any more.</exception>
-    public async Task<(ExitStatus? How, string Text)> RunAsync(string program, string input, TimeSpan limit)
+    public async Task<(ExitStatus? How, string Text)> RunAsync(string program, string input, TimeSpan limit, CancellationToken stop)
     {
         if (_isOver) throw new ResourceException("it was ended");
         var reading = Offer(input);
@@ -66,7 +67,7 @@ internal sealed class AgentPrograms
         {
             string[] command = [Ender, "-s", "KILL", (limit * EnderFactor).TotalSeconds.ToString("F3", CultureInfo.InvariantCulture), program];
             using var answers = new AnswerPipe($"{_pipe}-{Interlocked.Increment(ref _runs)}");
-            return await answers.AskAsync(_children, new ProgramStart(command, "/", _environment, Group: _group, Input: reading), limit, Began);
+            return await answers.AskAsync(_children, new ProgramStart(command, "/", _environment, Group: _group, Input: reading), limit, Began, stop);
         }
         finally
         {

@@ -44,14 +44,31 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         _ = await MissesAnswerAsync();
     }
 
-    /// <summary>Has it give power, or cut it. What it says of that is worth nothing: it is asked after it.</summary>
+    /// <summary>Switches the power on or off. The agent's own result is not trusted: only a later status query counts.</summary>
+    /// <remarks>
+    /// Some agents hang after they have switched, so the status is queried alongside one that still runs when time gets short.
+    /// The agent is killed early only if that query confirms the switch: killed before it has switched, it would achieve nothing.
+    /// </remarks>
     public async Task SwitchAsync(bool on)
     {
-        var action = on ? "on" : "off";
+        using var confirmed = new CancellationTokenSource();
+        var switching = RunSwitchAsync(on ? "on" : "off", confirmed.Token);
+        if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(Left))) != switching)
+        {
+            _ = await MissesAnswerAsync();
+            if (State == (on ? PowerState.On : PowerState.Off)) await confirmed.CancelAsync();
+        }
+
+        await switching;
+    }
+
+    private async Task RunSwitchAsync(string action, CancellationToken confirmed)
+    {
         try
         {
-            var (how, output) = await RunAsync(action, SwitchLimit(Left));
-            _deed = $"its {action} {Outcome(how, output)}";
+            _deed = $"its {action} had not returned yet";
+            var (how, output) = await RunAsync(action, Left, confirmed);
+            if (!confirmed.IsCancellationRequested) _deed = $"its {action} {Outcome(how, output)}";
         }
         catch (ResourceException e)
         {
@@ -109,17 +126,18 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
 
     private TimeSpan Left => TimeSpan.FromMicroseconds(Math.Max(0, until - LeasePage.Now) / 1000);
 
-    /// <summary>What it did is to be asked for also when it does not end: at least a quarter of the time, and as long as this device needs for an answer, but never more than half.</summary>
-    private TimeSpan SwitchLimit(TimeSpan left) => left - new TimeSpan(Math.Clamp((_answersIn * 1.5).Ticks, left.Ticks / 4, left.Ticks / 2));
+    /// <summary>Leaves as much time as this device needs for a status query: at least a quarter of the rest, at most half.</summary>
+    private TimeSpan TimeBeforeConfirmation(TimeSpan left) =>
+        left - new TimeSpan(Math.Clamp((_answersIn * 1.5).Ticks, left.Ticks / 4, left.Ticks / 2));
 
-    private async Task<(ExitStatus? How, AgentOutput Output)> RunAsync(string action, TimeSpan limit)
+    private async Task<(ExitStatus? How, AgentOutput Output)> RunAsync(string action, TimeSpan limit, CancellationToken stop = default)
     {
         if (device.Refusal is { } refusal) throw new ResourceException(refusal);
         var secrets = ReadSecretFiles();
         var program = Find();
         if (limit <= TimeSpan.Zero) throw new ResourceException($"the operation {TimedOut}");
         var parameters = device.Parameters.Where(each => action != "status" || device.NotForStatus?.Contains(each.Key) != true);
-        var (how, text) = await programs.RunAsync(program, Input(action, parameters.Concat(secrets)), limit);
+        var (how, text) = await programs.RunAsync(program, Input(action, parameters.Concat(secrets)), limit, stop);
         var inline = device.Parameters.Where(each => device.SecretParameters?.Contains(each.Key) == true);
         return (how, AgentOutput.Parse(text, secrets.Concat(inline).Select(static each => each.Value)));
     }

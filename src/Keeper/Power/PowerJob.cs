@@ -148,7 +148,9 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         if (toSwitch.Count > 0)
         {
             await EachAsync(toSwitch, device => device.SwitchAsync(on: command.Action == PowerAction.On));
-            await EachAsync(devices, static device => device.AskAsync());   // all of them, and only now: they have to be off together
+            // Several devices are all queried again, and only now: they have to be off at the same time.
+            var isConfirmed = devices is [var only] && only.State == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
+            if (!isConfirmed) await EachAsync(devices, static device => device.AskAsync());
         }
 
         // Who asks wants to know whether this level can switch the machine off, which takes all of its devices.
