@@ -13,6 +13,9 @@ internal sealed record AgentAnswer(bool IsThere, AgentMetadata? Metadata, string
 /// <summary>Asks the fence agents on this machine which parameters they take. No agent speaks to its device for that.</summary>
 internal static class AgentQuestions
 {
+    /// <summary>How long an agent may take to print its metadata.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
     private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
     /// <summary>The answer of each agent that the configuration names.</summary>
@@ -41,7 +44,7 @@ internal static class AgentQuestions
             using var process = begun;
             return await ReadAsync(process, timeout, limit.Token);
         }
-        catch (Win32Exception cannot)
+        catch (Exception cannot) when (cannot is Win32Exception or IOException or AggregateException)   // the last: its children could not be killed
         {
             return new AgentAnswer(true, null, $"cannot be started: {cannot.Message}");
         }

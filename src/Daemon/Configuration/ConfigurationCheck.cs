@@ -5,8 +5,6 @@ namespace Membership.Daemon.Configuration;
 /// <summary>Reads configuration and keys, for a start and for <c>--check-config</c>.</summary>
 internal static class ConfigurationCheck
 {
-    private static readonly TimeSpan AgentTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>Prints what is wrong, or the effective values; returns the exit code.</summary>
     public static async Task<int> RunAsync(CommandLine line, TextWriter output, TextWriter errors)
     {
@@ -26,9 +24,13 @@ internal static class ConfigurationCheck
     private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, string? self)
     {
         var result = Read(file, self);
-        return result.Configuration is { } configuration && configuration.Nodes.Any(static node => node.Fence.Count > 0)
-            ? Read(file, self, await AgentQuestions.AskAsync(configuration, AgentTimeout))
-            : result;
+        if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.Fence.Count == 0)) return result;
+        var agents = await AgentQuestions.AskAsync(configuration, AgentQuestions.Timeout);
+        result = Read(file, self, agents);
+        var isError = FenceReview.Of(configuration, agents, FenceReview.IsExposed(file))
+            .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.In(file));
+        return new ConfigurationResult(
+            isError.Contains(true) ? null : result.Configuration, [.. result.Mistakes, .. isError[true]], [.. result.Warnings, .. isError[false]]);
     }
 
     /// <summary>Reads the configuration of a daemon that runs. That the file cannot be read is a mistake like others.</summary>

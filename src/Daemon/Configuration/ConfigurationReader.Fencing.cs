@@ -77,7 +77,7 @@ internal sealed partial class ConfigurationReader
         var agent = ReadAgent(map);
         var parameters = ReadParameters(map, (YamlMap)item);   // a map, as just seen
         var secret = map.File("secret_file", _directory, "Write the password alone into a file of mode 0600 beside this one, and name it.");
-        var offWithin = map.Duration("off_within", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10), OffWithin);
+        var offWithin = map.Duration("off_within", TimeSpan.FromSeconds(1), PowerOffTime.OffWithinMax, OffWithin);
         var device = new FenceDevice(agent, parameters, secret, offWithin, map.Choice("after", false, ("on", false), ("off", true)))
         {
             HasOffWithin = map.Find("off_within") is not null,

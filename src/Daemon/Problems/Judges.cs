@@ -12,6 +12,7 @@ internal static class Judges
         ResourceProblems.Of,
         KeeperProblems.Of,
         FenceProblems.Of,
+        FenceSetupProblems.Of,
         MachineProblems.Of,
         ClusterProblems.Of,
     ];

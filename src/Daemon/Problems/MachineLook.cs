@@ -11,6 +11,7 @@ namespace Membership.Daemon.Problems;
 internal sealed class MachineLook(string file, string stateDirectory, TimeProvider time)
 {
     private readonly Lock _gate = new();
+    private readonly AgentCatalog _agents = new(static agent => AgentQuestions.AskAsync(agent, AgentQuestions.Timeout), time);
     private (DateTime Written, long Length) _read;
     private ConfigurationResult? _content;
     private string? _text;
@@ -28,13 +29,21 @@ internal sealed class MachineLook(string file, string stateDirectory, TimeProvid
     /// <summary>When the configuration file was.</summary>
     public DateTime FileWritten => File.GetLastWriteTimeUtc(file);
 
+    /// <summary>Changes when a fence agent has printed its metadata.</summary>
+    public int AgentsAnswered => _agents.Answered;
+
     /// <summary>What there is to see now. Files that are as they were are not read again.</summary>
     public MachineFacts Take(ClusterConfiguration inForce)
     {
         lock (_gate)
         {
             ReadFile();
-            return new MachineFacts(stateDirectory, _content is { Mistakes: [var first, ..] } ? first : null, _content?.Configuration?.ResourcesDigest, WitnessCertificateLeft(inForce)) { Text = _text };
+            return new MachineFacts(stateDirectory, _content is { Mistakes: [var first, ..] } ? first : null, _content?.Configuration?.ResourcesDigest, WitnessCertificateLeft(inForce))
+            {
+                Text = _text,
+                IsFileExposed = FenceReview.IsExposed(file),
+                Agents = _agents.Take(inForce),
+            };
         }
     }
 

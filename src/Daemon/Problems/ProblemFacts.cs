@@ -38,6 +38,9 @@ internal sealed record ProblemFacts(
     /// <summary>By the name of a machine: some of its power devices did not answer this node last, though others did, and why.</summary>
     public IReadOnlyDictionary<string, string> SilentDevices { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
+    public IReadOnlyDictionary<string, TimeSpan> LatePowerOffs { get; init; } = new Dictionary<string, TimeSpan>();
+
     /// <summary>Faults can be injected into this daemon.</summary>
     public bool AllowsFaults { get; init; }
 
@@ -72,6 +75,12 @@ internal sealed record MachineFacts(string StateDirectory, Mistake? Mistake, ulo
 {
     /// <summary>All that the configuration file says now; null: it cannot be read.</summary>
     public string? Text { get; init; }
+
+    /// <summary>Users other than its owner may read the configuration file.</summary>
+    public bool IsFileExposed { get; init; }
+
+    /// <summary>The configured fence agents that have answered the query for their metadata.</summary>
+    public IReadOnlyDictionary<string, AgentAnswer> Agents { get; init; } = new Dictionary<string, AgentAnswer>();
 
     /// <summary>Nothing is wrong.</summary>
     public static MachineFacts Well { get; } = new("", null, null, null);

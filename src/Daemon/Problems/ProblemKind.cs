@@ -28,6 +28,11 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind FenceMissing = new("fence-missing", Note);
     public static readonly ProblemKind FenceRunning = new("fence-running", Warning);
     public static readonly ProblemKind FenceLimit = new("fence-limit", Warning);
+    public static readonly ProblemKind FenceTimeout = new("fence-timeout", Warning);
+    public static readonly ProblemKind FenceUnsafe = new("fence-unsafe", Warning);
+    public static readonly ProblemKind FenceShared = new("fence-shared", Warning);
+    public static readonly ProblemKind FenceSecret = new("fence-secret", Warning);
+    public static readonly ProblemKind FenceAfter = new("fence-after", Note);
     public static readonly ProblemKind MachineOff = new("machine-off", Note);
     public static readonly ProblemKind Watchdog = new("watchdog", Warning);
     public static readonly ProblemKind NodeLost = new("node-lost", Warning);
@@ -72,7 +77,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         NoQuorum, RingStalled, Forming, ResourceDown, ResourceUnknown, ResourceMoving, ResourceElsewhere, ResourceFailures, ResourceStopped, ResourceHeld, ResourceBeside, ServedTwice, StartsByItself,
-        FenceDevice, FenceMissing, FenceRunning, FenceLimit, MachineOff, Watchdog,
+        FenceDevice, FenceMissing, FenceRunning, FenceLimit, FenceTimeout, FenceUnsafe, FenceShared, FenceSecret, FenceAfter,
+        MachineOff, Watchdog,
         NodeLost, NodeFrozen, NodeDeaf, NodeUnheard, NodeHeldOut, NodeTwins, WrongKey, Standby, KeeperMissing, KeeperVersion, PacketFilter, LinkDown, LinkNarrow, Witness,
         DiskFull, DiskLow, DiskFailing, FileMistake, Configuration, RestartNeeded, ResourcesDiffer, Certificate, Clock, Upgrade, Versions, Stalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];

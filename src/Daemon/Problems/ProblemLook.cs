@@ -22,7 +22,7 @@ internal sealed class ProblemLook(
     NodeConfiguration self, CurrentConfiguration configuration, StatusSource<RingSnapshot> status, QuorumHistory verdicts, ResourceFeed resources, Func<ProcessSample> process, MachineLook machine, ProtoQuorum sentences, ProblemBook book, ConfigurationReload file, bool allowsFaults)
 {
     /// <summary>Another number when the disk fills or is emptied, the keeper comes, goes, freezes or sees something new, or the configuration file is written or read. Costs two system calls.</summary>
-    public int Pulse() => HashCode.Combine(machine.RoomLeft, resources.KeeperAnswers, resources.KeeperSilence > KeeperProblems.SilentAfter, machine.FileWritten, file.Reads, resources.Remarks.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
+    public int Pulse() => HashCode.Combine(machine.RoomLeft, resources.KeeperAnswers, resources.KeeperSilence > KeeperProblems.SilentAfter, machine.FileWritten, machine.AgentsAnswered, file.Reads, resources.Remarks.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Waits no longer than <see cref="StatusSource{T}.WaitMax"/> for the ring thread.</summary>
     public async Task<ProblemFacts> TakeAsync(CancellationToken cancellationToken)
@@ -37,6 +37,7 @@ internal sealed class ProblemLook(
             IsFileUnread = seen.Text is { } text && text != EffectiveConfiguration.Text(file.File),
             Keeper = resources.KeeperAnswers is { } answers ? new KeeperFacts(answers, resources.KeeperVersion) { Silence = resources.KeeperSilence, Remarks = resources.Remarks, Watchdog = resources.Guarded } : null,
             SilentDevices = inForce.Nodes.Select(static node => node.Name).Where(name => resources.Power.LastOf(name)?.Silent is not null).ToDictionary(static name => name, name => resources.Power.LastOf(name)!.Silent!),   // as just seen
+            LatePowerOffs = resources.Power.LateOffs.All,
             Clocks = book.Clocks,
             AllowsFaults = allowsFaults,
         };

@@ -34,6 +34,9 @@ internal sealed class KeeperPower(TimeProvider time)
     private volatile string _whyNot = "the keeper of this machine is not there";
     private ulong _number;
 
+    /// <summary>Devices that cut the power after the attempt had ended.</summary>
+    public LatePowerOffs LateOffs { get; } = new(time);
+
     /// <summary>A keeper has said who it is.</summary>
     /// <param name="send">Sends it a command, false when the connection is lost; null: it is an older one.</param>
     public void Begin(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
@@ -89,6 +92,7 @@ internal sealed class KeeperPower(TimeProvider time)
     /// <summary>Has it done, and waits for the answer as long as the order lasts.</summary>
     public async Task<PowerReport> AskAsync(KeeperCommand.Power order, CancellationToken cancellationToken)
     {
+        var began = time.GetTimestamp();
         var number = Interlocked.Increment(ref _number);
         var answer = _asked[number] = new TaskCompletionSource<PowerReport?>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
@@ -98,7 +102,7 @@ internal sealed class KeeperPower(TimeProvider time)
             var sent = send(order with { Number = number }, cancellationToken).AsTask();
             if (!await sent.WaitAsync(Patience, time, cancellationToken)) return Nobody(_whyNot);
             var left = TimeSpan.FromMicroseconds(Math.Max(0, order.Until - LeasePage.Now) / 1000);
-            return await answer.Task.WaitAsync(left + Patience, time, cancellationToken) is { } report ? Remember(order.Node, report) : Nobody("the keeper of this machine was lost before it answered");
+            return await answer.Task.WaitAsync(left + Patience, time, cancellationToken) is { } report ? Remember(order, began, report) : Nobody("the keeper of this machine was lost before it answered");
         }
         catch (TimeoutException)
         {
@@ -110,8 +114,10 @@ internal sealed class KeeperPower(TimeProvider time)
         }
     }
 
-    private PowerReport Remember(string node, PowerReport report)
+    private PowerReport Remember(KeeperCommand.Power order, long began, PowerReport report)
     {
+        var node = order.Node;
+        LateOffs.Note(order, began, report);
         _last[node] = report;
         if (report.State != PowerState.Unknown) _known[node] = time.GetTimestamp();
         return report;

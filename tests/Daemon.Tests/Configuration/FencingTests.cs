@@ -44,7 +44,7 @@ public sealed class FencingTests
         var plan = Good(EveryWord, "fencing: { delay: 1m, for_locks: true }\n").PowerPlan(new NodeId(3));
 
         var target = Assert.Single(plan.Devices);
-        Assert.Equal((new NodeId(1), TimeSpan.FromSeconds(25), false), (target.Node, target.OffWithin, target.StaysOff));
+        Assert.Equal((new NodeId(1), TimeSpan.FromSeconds(25), true), (target.Node, target.OffWithin, target.StaysOff));
         Assert.Equal((TimeSpan.FromMinutes(1), true), (plan.Delay, plan.ForLocks));
     }
 

@@ -1,0 +1,48 @@
+using System.Globalization;
+
+namespace Membership.Daemon.Configuration;
+
+/// <summary>How long a fence device may take, according to its agent's timeouts, and the <c>off_within</c> that follows.</summary>
+/// <param name="Switch">From the command until the power is off.</param>
+/// <param name="Login">To connect, which each call of the agent does first.</param>
+internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
+{
+    /// <summary>The largest <c>off_within</c> that a file may set.</summary>
+    public static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>The defaults that most of ClusterLabs' agents have.</summary>
+    public static readonly PowerOffTime Usual = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5));
+
+    private const double SecondsMax = 24 * 3600;
+
+    /// <summary>With a smaller <c>off_within</c> the device may cut the power after the operation has ended.</summary>
+    public TimeSpan Minimum => Switch + Login;
+
+    /// <summary>
+    /// An <c>off_within</c> with which one attempt succeeds. The keeper queries the status, gives "off" three quarters of the time
+    /// that is left, and queries again. Rounded up to five seconds; may exceed <see cref="OffWithinMax"/>.
+    /// </summary>
+    public TimeSpan Recommended => TimeSpan.FromSeconds(Math.Ceiling((Login + (Minimum * 4 / 3)).TotalSeconds / 5) * 5);
+
+    /// <summary>From the device's parameters, else from the agent's defaults; null if neither has a <c>power_timeout</c>.</summary>
+    public static PowerOffTime? Of(FenceDevice device, AgentMetadata? metadata)
+    {
+        // A power_timeout of 0 means "wait for ever", which says nothing about the device.
+        var polls = Seconds(device.ValueOf("power_timeout")) is > 0 and var own ? own : Seconds(metadata?.Find("power_timeout")?.Default);
+        if (polls is not > 0) return null;
+        // The agents count power_timeout in status queries, with a pause between them.
+        var seconds = (polls.Value * Math.Max(1, Setting("stonith_status_sleep") ?? 1)) + (Setting("power_wait") ?? 0);
+        var login = Setting("login_timeout") is > 0 and var limit ? TimeSpan.FromSeconds(limit) : Usual.Login;
+        return new PowerOffTime(TimeSpan.FromSeconds(Math.Min(seconds, SecondsMax)), login);
+
+        double? Setting(string name) => Seconds(device.ValueOf(name)) ?? Seconds(metadata?.Find(name)?.Default);
+    }
+
+    /// <summary>The time of several outlets that are switched one after the other.</summary>
+    public PowerOffTime Times(int outlets) => new(Switch * outlets, Login * outlets);
+
+    private static double? Seconds(string? text) =>
+        double.TryParse(text?.TrimEnd('s'), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value >= 0
+            ? Math.Min(Math.Ceiling(value), SecondsMax)
+            : null;
+}

@@ -1,0 +1,46 @@
+using System.Diagnostics;
+using Membership.Daemon.Configuration;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Reports fence devices whose settings are unsafe, or have proved too tight.</summary>
+internal static class FenceSetupProblems
+{
+    /// <summary>The problems of these kinds. A measured time comes first, so that it replaces an estimate for the same node.</summary>
+    public static IEnumerable<Problem> Of(ProblemFacts facts) => [.. SlowPowerOffs(facts), .. Findings(facts)];
+
+    private static IEnumerable<Problem> SlowPowerOffs(ProblemFacts facts)
+    {
+        foreach (var node in facts.Configuration.Nodes.Where(static node => node.Fence.Count > 0))
+        {
+            if (!facts.LatePowerOffs.TryGetValue(node.Name, out var took) || took <= node.OffWithin) continue;
+            yield return new Problem(
+                ProblemKind.FenceTimeout, node.Name,
+                $"A fence device of {node.Name} was slower than its limit of {Units.Text(node.OffWithin)}: {node.Name} was still on at the end "
+                + $"of a fencing attempt, and was found off {(long)Math.Ceiling(took.TotalSeconds)}s after its start.",
+                FenceReview.TimeoutRemedy(PowerOffTime.Usual with { Switch = took }))
+            { IsOwn = true };
+        }
+    }
+
+    /// <summary>Nodes with the same finding share one problem, which is named after the first of them.</summary>
+    private static IEnumerable<Problem> Findings(ProblemFacts facts) =>
+        from finding in FenceReview.Of(facts.Configuration, facts.Machine.Agents, facts.Machine.IsFileExposed)
+        group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same
+        let nodes = same.Distinct().ToList()
+        let owner = nodes.Count == 1 ? nodes[0] : $"each of {Names.Of(nodes)}"
+        select new Problem(KindOf(same.Key.Risk), nodes[0], $"A fence device of {owner} {same.Key.Text}.", same.Key.Remedy)
+        {
+            Command = "mbr config check",
+        };
+
+    private static ProblemKind KindOf(FenceRisk risk) => risk switch
+    {
+        FenceRisk.Timeout => ProblemKind.FenceTimeout,
+        FenceRisk.FalseOff => ProblemKind.FenceUnsafe,
+        FenceRisk.Shared => ProblemKind.FenceShared,
+        FenceRisk.ExposedSecret => ProblemKind.FenceSecret,
+        FenceRisk.After => ProblemKind.FenceAfter,
+        _ => throw new UnreachableException($"unknown fence risk: {risk}"),
+    };
+}

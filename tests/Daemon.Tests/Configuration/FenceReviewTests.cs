@@ -1,0 +1,265 @@
+using System.Text.RegularExpressions;
+using Membership.Daemon.Base;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Tests.Problems;
+using Membership.KeeperContract;
+using Membership.Links;
+
+namespace Membership.Daemon.Tests.Configuration;
+
+/// <summary>Fence devices with which the daemon starts, and what <c>config check</c> and the status report about them.</summary>
+public sealed partial class FenceReviewTests : IDisposable
+{
+    private const string Pair = "quorum: { mode: two-node }\n";
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("membership-fence-").FullName;
+
+    private string YamlFile => Path.Combine(_folder, "m.yaml");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData("power_timeout=20 login_timeout=5", "", "40s")]
+    [InlineData("power_timeout=20 power_wait=2", "", "45s")]
+    [InlineData("power_timeout=60", ", off_within: 60s", "95s")]
+    [InlineData("power_timeout=150", "", "215s")]
+    [InlineData("power_timeout=30 stonith_status_sleep=2", ", off_within: 40s", "95s")]
+    [InlineData("power_timeout=2", ", power-timeout: 60", "95s")]
+    [InlineData("power_timeout=20", ", power_timeout: 0", "40s")]
+    [InlineData("power_timeout=500", "", "600s")]
+    public async Task A_slow_agent_is_reported_with_an_off_within_that_ends_the_warning(string defaults, string more, string expected)
+    {
+        var device = $"{Agent(defaults)}, plug: @";
+
+        var (code, lines, problems) = await ReviewAsync(3, $"{{ {device}{more} }}");
+
+        Assert.Equal((0, 3), (code, lines.Length));
+        Assert.All(lines, line => Assert.Contains($"Set off_within: {expected} ", line, StringComparison.Ordinal));
+        Assert.StartsWith("m.yaml:4:", lines[0], StringComparison.Ordinal);
+        var problem = Assert.Single(problems);
+        Assert.Equal(("fence-timeout:n1", $"Set off_within: {expected} for this device."), (problem.Id, problem.Next));
+        Assert.StartsWith("A fence device of each of n1, n2 and n3 may take", problem.Text, StringComparison.Ordinal);
+        await AssertQuietAsync(3, $"{{ {device}{OffWithin().Replace(more, "")}, off_within: {expected} }}");
+    }
+
+    [Theory]
+    [InlineData("power_timeout=20", ", power_timeout: 5")]
+    [InlineData("power_timeout=NaN power_wait=-1", "")]
+    [InlineData("", "")]
+    public Task An_agent_that_is_fast_or_declares_nothing_is_fine_with_three_nodes(string defaults, string more) =>
+        AssertQuietAsync(3, $"{{ {Agent(defaults)}, plug: @{more} }}");
+
+    [Fact]
+    public async Task An_absurd_timeout_is_reported_without_overflow()
+    {
+        var (_, _, problems) = await ReviewAsync(3, $"{{ {Agent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
+
+        Assert.StartsWith("Set off_within: 600s, the maximum", Assert.Single(problems).Next, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Outlets_of_one_device_add_up()
+    {
+        var device = $"{Agent("power_timeout=20 ip=")}, ip: pdu, off_within: 40s";
+
+        var (_, _, problems) = await ReviewAsync(3, $"[[{{ {device}, plug: a@ }}, {{ {device}, plug: b@ }}]]");
+
+        Assert.StartsWith("Set off_within: 80s", Assert.Single(problems).Next, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_pair_has_to_state_the_time_of_an_agent_that_declares_none_and_its_defaults_stay()
+    {
+        var (code, lines, problems) = await ReviewAsync(2, $"{{ {Agent("")}, plug: @ }}", Pair);
+
+        Assert.Equal((0, 2), (code, lines.Length));
+        Assert.Contains("both nodes could power each other off. Set off_within: 40s ", lines[0], StringComparison.Ordinal);
+        Assert.Equal("fence-timeout:n1", Assert.Single(problems).Id);
+        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (Started().Nodes[0].OffWithin, Started().Fencing.Delay));
+        await AssertQuietAsync(2, $"{{ {Agent("")}, plug: @, off_within: 10s }}", Pair);
+    }
+
+    [Theory]
+    [InlineData("network_fencing")]
+    [InlineData("network-fencing")]
+    [InlineData("missing-as-off")]
+    [InlineData("missing_as-off")]
+    public async Task A_parameter_that_falsifies_off_fails_the_check_but_not_the_start(string name)
+    {
+        var (code, lines, problems) = await ReviewAsync(1, $"{{ {Agent("network_fencing= missing_as_off=")}, {name}: 1 }}");
+
+        Assert.Equal(ExitCode.Configuration, code);
+        Assert.Contains($"nodes[0].fence has the parameter {name}, ", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Equal("fence-unsafe:n1", Assert.Single(problems).Id);
+        Assert.Equal([name], Ordered(0).NotForStatus);
+    }
+
+    [Theory]
+    [InlineData("ssl_insecure=", ", ssl-insecure: 1")]
+    [InlineData("systems-uri!=", ", systems_uri: /s")]
+    [InlineData("vmtype!=qemu", "")]
+    public Task Dashes_equal_underscores_and_a_default_satisfies_a_required_parameter(string defaults, string more) =>
+        AssertQuietAsync(1, $"{{ {Agent(defaults)}{more} }}");
+
+    [Fact]
+    public async Task A_missing_helper_program_is_named_once_with_its_package()
+    {
+        var (code, lines, _) = await ReviewAsync(3, $"{{ {Agent("ipmitool_path=/no/ipmitool")}, plug: @ }}");
+
+        Assert.Equal(0, code);
+        Assert.EndsWith("On each node: apt install ipmitool (warning)", Assert.Single(lines), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{ agent: fence_ipmilan, ip: bmc }", "{ agent: fence_ipmilan, ip: bmc }", true, true)]
+    [InlineData("{ agent: fence_ipmilan, ip: bmc, lanplus: 1 }", "{ agent: fence_redfish, ipaddr: BMC, username: x }", true, true)]
+    [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "[[{ agent: fence_apc, ip: pdu, port: 1 }, { agent: fence_apc, ip: b }]]", true, true)]
+    [InlineData("{ agent: fence_aws, plug: i-1 }", "{ agent: fence_aws, plug: i-1 }", true, true)]
+    [InlineData("[{ agent: fence_virsh, plug: 1 }, { agent: fence_imm, ip: host }]", "[{ agent: fence_virsh }, { agent: fence_imm, ip: host }]", true, false)]
+    [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "{ agent: fence_apc, ip: pdu, plug: 2 }", false, false)]
+    [InlineData("{ agent: fence_ipmilan, ip: bmc, ipport: 6231 }", "{ agent: fence_ipmilan, ip: bmc, ipport: 6232 }", false, false)]
+    [InlineData("{ agent: /a, cuts: power, ip: x, username: 1 }", "{ agent: /a, cuts: power, ip: x, username: 2 }", false, false)]
+    public void A_device_of_two_nodes_is_reported_and_not_used_as_their_first_level(string one, string other, bool isShared, bool isRefused)
+    {
+        Write([one, other, "{ agent: fence_ipmilan, ip: third }"]);
+
+        string[] expected = isShared ? ["fence-shared:n1", "fence-shared:n2"] : [];
+        Assert.Equal(expected, Problems(new Dictionary<string, AgentAnswer>()).Select(static problem => problem.Id));
+        Assert.Equal([isRefused, isRefused, false], Enumerable.Range(0, 3).Select(node => Ordered(node).Refusal is not null));
+    }
+
+    [Fact]
+    public async Task A_pair_with_one_device_is_warned_and_keeps_it()
+    {
+        var (code, lines, _) = await ReviewAsync(2, $"{{ {Agent("")}, off_within: 10s }}", Pair);
+
+        Assert.Equal((0, 2), (code, lines.Length));
+        Assert.Contains("nodes[0].fence is also configured for n2", lines[0], StringComparison.Ordinal);
+        Assert.Null(Ordered(0).Refusal);
+    }
+
+    [Fact]
+    public async Task After_off_on_a_later_level_applies_to_the_node()
+    {
+        var (code, lines, problems) = await ReviewAsync(3, $"[{{ {Agent("", "bmc")}, plug: @ }}, {{ {Agent("")}, plug: @, after: off }}]");
+
+        Assert.Equal((0, 3), (code, lines.Length));
+        Assert.Equal("fence-after:n1", Assert.Single(problems).Id);
+        Assert.Equal([true, true], Started().PowerPlan(new NodeId(1)).Devices.Select(static target => target.StaysOff));
+    }
+
+    [Theory]
+    [InlineData("community")]
+    [InlineData("snmp-priv-passwd")]
+    [InlineData("secret-key")]
+    public async Task An_inline_secret_is_masked_and_reported_while_others_can_read_the_file(string name)
+    {
+        var device = $"{{ {Agent($"{name}=")}, {name}: hunter2 }}";
+
+        var (code, lines, problems) = await ReviewAsync(1, device);
+
+        Assert.Equal(0, code);
+        Assert.Contains($"secret_files: {{ {name}: FILE }}", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Equal("fence-secret:n1", Assert.Single(problems).Id);
+        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Text(Started())}", StringComparison.Ordinal);
+        Assert.Equal([name], Ordered(0).SecretParameters);
+        File.SetUnixFileMode(YamlFile, Private);
+        await AssertQuietAsync(1, device);
+    }
+
+    [Theory]
+    [InlineData("agent", "secret_files: { community: s }", "community")]
+    [InlineData("fence_aws", "secret_file: s", "secret_key")]
+    public async Task Any_secret_can_come_from_a_file_that_only_its_owner_reads(string agent, string words, string parameter)
+    {
+        var (secret, device) = (Path.Combine(_folder, "s"), $"{{ {Agent($"{parameter}!=", agent)}, {words} }}");
+        File.WriteAllText(secret, "hunter2\n");
+        File.SetUnixFileMode(secret, Private);
+
+        await AssertQuietAsync(1, device);
+
+        Assert.Equal((null, secret), (Ordered(0).SecretFile, Ordered(0).SecretFiles?[parameter]));
+        File.SetUnixFileMode(secret, Private | UnixFileMode.OtherRead);
+        Assert.Equal(ExitCode.Configuration, (await ReviewAsync(1, device)).Code);
+    }
+
+    [Theory]
+    [InlineData("secret_files: { action: s }", "secret_files.action is not a secret")]
+    [InlineData("secret_files: { missing-as-off: s }", "secret_files.missing-as-off is not a secret")]
+    [InlineData("secret_files: { \"a=b\": s }", "is not the name of a parameter")]
+    [InlineData("secret_files: { password: s }, secret_file: t", "secret_files.password is already set")]
+    [InlineData("secret_files: { secret-key: s }, secret_key: t", "secret_files.secret-key is already set")]
+    [InlineData("secret_files: { community: [s] }", "secret_files.community is a list")]
+    public void A_wrong_entry_of_secret_files_is_an_error(string words, string expected)
+    {
+        Write([$"{{ agent: fence_apc, {words} }}"]);
+
+        Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Mistakes).ToString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>Writes an agent that has the parameter plug and these others: NAME=DEFAULT, or NAME!=DEFAULT for a required one.</summary>
+    private string Agent(string defaults, string name = "agent")
+    {
+        var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static each => each.Split('=')).Select(static each =>
+            $"<parameter name='{each[0].TrimEnd('!')}' required='{(each[0].EndsWith('!') ? 1 : 0)}'><content default='{each[1]}'/></parameter>");
+        var path = Path.Combine(_folder, name);
+        File.WriteAllText(path, $"""
+            #!/bin/sh
+            echo "<resource-agent>{string.Concat(parameters)}<action name='off'/><action name='status'/></resource-agent>"
+            """);
+        File.SetUnixFileMode(path, Private | UnixFileMode.UserExecute);
+        return $"agent: {path}, cuts: power";
+    }
+
+    /// <summary>A new file is readable by everybody. In a device, @ stands for the number of its node.</summary>
+    private void Write(IEnumerable<string> fences, string more = "")
+    {
+        var nodes = fences.Select(static (fence, i) =>
+            $"  - {{ name: n@, id: @, links: [\"127.0.0.@:5405\"], fence: {fence} }}\n".Replace("@", $"{i + 1}", StringComparison.Ordinal));
+        var isNew = !File.Exists(YamlFile);
+        File.WriteAllText(YamlFile, $"cluster: web\nkey_file: web.key\nnodes:\n{string.Concat(nodes)}{more}");
+        if (isNew) File.SetUnixFileMode(YamlFile, Private | UnixFileMode.OtherRead);
+    }
+
+    /// <summary>Exit code and lines about fencing of the check, and the problems of a daemon that has started with the file.</summary>
+    private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string more = "")
+    {
+        Write(Enumerable.Repeat(fence, nodes), more);
+        using var errors = new StringWriter();
+        var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", YamlFile]), TextWriter.Null, errors);
+        var lines = errors.ToString().Replace($"{_folder}/", "", StringComparison.Ordinal).Split('\n');
+        var agents = await AgentQuestions.AskAsync(Started(), AgentQuestions.Timeout);
+        return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], Problems(agents));
+    }
+
+    private async Task AssertQuietAsync(int nodes, string fence, string more = "")
+    {
+        var (code, lines, problems) = await ReviewAsync(nodes, fence, more);
+        Assert.Empty(lines);
+        Assert.Empty(problems);
+        Assert.Equal(0, code);
+    }
+
+    private Problem[] Problems(IReadOnlyDictionary<string, AgentAnswer> agents) => [.. FenceSetupProblems.Of(new Scene(3).Facts with
+    {
+        Configuration = Started(),
+        Machine = MachineFacts.Well with { Agents = agents, IsFileExposed = FenceReview.IsExposed(YamlFile) },
+    })];
+
+    /// <summary>The file as a start or a reload reads it.</summary>
+    private ClusterConfiguration Started()
+    {
+        var result = ConfigurationCheck.ReadAgain(YamlFile);
+        Assert.Empty(result.Mistakes);
+        return Assert.IsType<ClusterConfiguration>(result.Configuration);
+    }
+
+    /// <summary>The first device of a node, as the keeper gets it.</summary>
+    private PowerDevice Ordered(int node) => KeeperPower.Order(Started().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
+
+    [GeneratedRegex(@", off_within: \w+")]
+    private static partial Regex OffWithin();
+}

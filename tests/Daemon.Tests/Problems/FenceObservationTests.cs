@@ -1,0 +1,90 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>What a running daemon learns about its fence devices: their metadata, and how long they really take.</summary>
+public sealed class FenceObservationTests
+{
+    private static readonly ProblemFacts Plain = new Scene(3).Facts;
+
+    private readonly HandTime _time = new();
+
+    [Theory]
+    [InlineData(8, PowerAction.Status, "Set off_within: 45s for this device.")]
+    [InlineData(8, PowerAction.Off, "Set off_within: 45s for this device.")]
+    [InlineData(1, PowerAction.Status, "Set off_within: 45s for this device.")]
+    [InlineData(1, PowerAction.Off, null)]   // the device ignored the first "off"
+    public async Task A_power_off_after_the_end_of_its_attempt_is_reported(int attemptSeconds, PowerAction later, string? remedy)
+    {
+        var power = new KeeperPower(_time);
+
+        await AnswerAsync(power, PowerAction.Off, attemptSeconds, PowerState.On);
+        await AnswerAsync(power, later, 22 - attemptSeconds, PowerState.Off);
+
+        Assert.Equal(remedy, Judge(power, offWithin: 10).SingleOrDefault()?.Next);
+        Assert.Empty(Judge(power, offWithin: 45));
+        await AnswerAsync(power, PowerAction.Off, 3, PowerState.Off);
+        Assert.Empty(Judge(power, offWithin: 10));
+    }
+
+    [Theory]
+    [InlineData(PowerState.Unknown, 60)]
+    [InlineData(PowerState.On, 3600)]
+    public async Task A_node_that_was_powered_off_by_hand_says_nothing_about_its_device(PowerState first, int seconds)
+    {
+        var power = new KeeperPower(_time);
+
+        await AnswerAsync(power, PowerAction.Off, 10, first);
+        await AnswerAsync(power, PowerAction.Status, seconds, PowerState.Off);
+
+        Assert.Empty(Judge(power, offWithin: 10));
+    }
+
+    [Fact]
+    public void Metadata_is_read_in_the_background_once_an_hour_and_survives_a_failed_query()
+    {
+        List<TaskCompletionSource<AgentAnswer>> queries = [];
+        var catalog = new AgentCatalog(_ => Begin(), _time);
+        var (configuration, answer) = (Fenced(10), new AgentAnswer(true, new AgentMetadata([], []), ""));
+
+        Assert.Empty(catalog.Take(configuration));
+        queries[0].SetResult(answer);
+        Assert.Equal((1, answer, 1), (catalog.Answered, catalog.Take(configuration)["fence_apc"], queries.Count));
+        _time.Pass(AgentCatalog.RefreshAfter);
+        _ = catalog.Take(configuration);
+        queries[1].SetResult(new AgentAnswer(true, null, "does not answer"));
+        _time.Pass(AgentCatalog.RetryAfter);
+
+        Assert.Equal((answer, 3), (catalog.Take(configuration)["fence_apc"], queries.Count));
+
+        Task<AgentAnswer> Begin()
+        {
+            queries.Add(new TaskCompletionSource<AgentAnswer>());
+            return queries[^1].Task;
+        }
+    }
+
+    private static ClusterConfiguration Fenced(int offWithin)
+    {
+        var device = new FenceDevice("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(offWithin), false);
+        return Plain.Configuration with { Nodes = [.. Plain.Configuration.Nodes.Select(node => node.Name == "n2" ? node with { Fence = [[device]] } : node)] };
+    }
+
+    private static IEnumerable<Problem> Judge(KeeperPower power, int offWithin) =>
+        Judges.All(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All }).Where(static problem => problem.Id == "fence-timeout:n2");
+
+    /// <summary>Gives an order for n2, which the keeper answers after so many seconds.</summary>
+    private async Task AnswerAsync(KeeperPower power, PowerAction action, int seconds, PowerState state)
+    {
+        power.Begin((command, _) =>
+        {
+            _time.Pass(TimeSpan.FromSeconds(seconds));
+            power.Take(new KeeperEvent.Powered(((KeeperCommand.Power)command).Number, state, ""));
+            return ValueTask.FromResult(true);
+        });
+        Assert.Equal(state, (await power.AskAsync(Fenced(10).Nodes[1], action, CancellationToken.None)).State);
+    }
+}

@@ -1,0 +1,111 @@
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>What a fence agent receives, and what is reported of its output.</summary>
+public class FenceAgentTests
+{
+    private const string Warning = """
+        echo "/usr/sbin/fence_ipmilan:5: DeprecationWarning: 'pipes' is deprecated" >&2
+        echo "  from pipes import quote" >&2
+        """;
+
+    [Fact]
+    public async Task Secrets_from_files_reach_the_agent_and_all_secrets_are_masked()
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        var file = await keeper.WriteAsync("secret", "it's-private\n");
+        File.SetUnixFileMode(file, UnixFileMode.UserRead);
+        var agent = await AgentAsync(keeper, $"""
+            tee {keeper.Directory}/input | tr '\n' ' '
+            cat <<'END'
+            -c 'it'\''s-private' -X 'it'"'"'s-private' ?c=it%27s-private
+            END
+            exit 1
+            """);
+
+        var answer = await RunAsync(keeper, PowerAction.Status, Device(agent, ("hexadecimal_kg", "s-pri"), ("username", "ha")) with
+        {
+            SecretFiles = new Dictionary<string, string> { ["community"] = file },
+            SecretParameters = ["hexadecimal_kg"],
+        });
+
+        Assert.Contains("community=it's-private", await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
+        Assert.EndsWith(
+            "said: hexadecimal_kg=(secret) username=ha community=(secret) action=status -c '(secret)' -X '(secret)' ?c=(secret)",
+            answer.Reason, StringComparison.Ordinal);
+        Assert.DoesNotContain("private", keeper.Log, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("echo Status: OFF; exit 2", PowerState.Off, "agent says off")]
+    [InlineData("echo Status: ON", PowerState.On, "agent says on")]
+    [InlineData("exit 2", PowerState.Unknown, "did not print the line \"Status: OFF\", which is required: its status ended with exit code 2")]
+    [InlineData("exit 0", PowerState.On, "printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
+    [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": off needs exit code 2")]
+    [InlineData($"echo Connection refused\n{Warning}\nexit 1", PowerState.Unknown, "exit code 1 and said: Connection refused")]
+    public async Task The_answer_names_what_the_agent_did_wrong(string script, PowerState state, string ending)
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        // Masking must not hide the status line from the keeper.
+        var device = Device(await AgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = state == PowerState.Off ? ["community"] : [] };
+
+        var answer = await RunAsync(keeper, PowerAction.Status, device);
+
+        Assert.Equal(state, answer.State);
+        Assert.EndsWith(ending, answer.Reason, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("lanplus", "raise it or set cipher: 3 or 17)")]
+    [InlineData("cipher", "raise it)")]
+    public async Task A_timeout_names_its_remedies_and_quotes_no_python_warning(string parameter, string remedy)
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        var agent = await AgentAsync(keeper, $"{Warning}\nexec sleep 1000", "fence_ipmilan");
+
+        var answer = await RunAsync(keeper, PowerAction.Status, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
+
+        Assert.EndsWith($"timed out (off_within is 1s; if the device is only slow, {remedy}", answer.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_parameter_that_falsifies_the_status_is_passed_to_off_only()
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        var agent = await AgentAsync(keeper, $"""
+            tee -a {keeper.Directory}/input | grep -q network-fencing && echo Status: OFF && exit 2
+            echo Status: ON
+            """);
+
+        var answer = await RunAsync(keeper, PowerAction.Off, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
+
+        Assert.Equal(PowerState.On, answer.State);
+        Assert.Equal(["action=status", "network-fencing=1", "action=off", "action=status"], await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
+    }
+
+    [Fact]
+    public async Task A_refused_device_is_never_run_and_proves_nothing()
+    {
+        await using var keeper = await KeeperRun.StartAsync();
+        var agent = await AgentAsync(keeper, $"touch {keeper.Directory}/ran; echo Status: OFF; exit 2");
+
+        var answer = await RunAsync(keeper, PowerAction.Off, Device(agent) with { Refusal = "it is shared" });
+
+        Assert.Equal((PowerState.Unknown, "agent cannot be asked: it is shared"), (answer.State, answer.Reason));
+        Assert.False(File.Exists($"{keeper.Directory}/ran"));
+    }
+
+    private static Task<string> AgentAsync(KeeperRun keeper, string script, string name = "agent") => keeper.WriteAsync(name, $"#!/bin/sh\n{script}\n");
+
+    private static PowerDevice Device(string agent, params (string Name, string Value)[] parameters) =>
+        new(agent, parameters.ToDictionary(static each => each.Name, static each => each.Value), null, 20_000);
+
+    private static async Task<KeeperEvent.Powered> RunAsync(KeeperRun keeper, PowerAction action, PowerDevice device)
+    {
+        await using var daemon = await keeper.GreetAsync();
+        var command = new KeeperCommand.Power(1, "n2", action, [[device]], LeasePage.Now + 60_000_000_000);
+        Assert.True(await daemon.Link.SendAsync(command, CancellationToken.None));
+        return await daemon.SeeAsync<KeeperEvent.Powered>();
+    }
+}

@@ -1,0 +1,44 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.Samples.Tests;
+
+/// <summary>The rehearsal in docs/operating/fence-agents.md, typed as written, with the sample agent and three real daemons.</summary>
+public sealed partial class FenceRehearsalTests : IDisposable
+{
+    /// <summary>Ends the daemons however the commands end. Only jobs of this shell are signalled.</summary>
+    private const string Cleanup = "trap 'for job in $(jobs -p); do kill -KILL $job 2>/dev/null || true; done; wait' EXIT; trap 'exit 1' TERM\n";
+
+    private const int LimitSeconds = 180;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("rehearsal-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public void A_frozen_node_is_fenced_by_the_sample_agent_and_stays_off()
+    {
+        var root = DaemonProgram.RepositoryRoot;
+        File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
+        var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
+        var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // other runs may be under way
+        var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value)).Replace("127.0.77.", network, StringComparison.Ordinal);
+        var path = $"{Path.GetDirectoryName(DaemonProgram.Cli)}:{Path.GetDirectoryName(DaemonProgram.Daemon)}:{Environment.GetEnvironmentVariable("PATH")}";
+
+        var (code, output, error) = Command.Execute(
+            "env", TimeSpan.FromSeconds(2 * LimitSeconds), "-C", _folder, $"PATH={path}", $"DOTNET_ROOT={DaemonProgram.DotnetRoot}",
+            "timeout", $"{LimitSeconds}", "bash", "-euc", $"{Cleanup}{commands}wait");
+
+        Assert.True(code == 0, $"{output}{error}{string.Concat(Directory.GetFiles(_folder, "*.log").Select(File.ReadAllText))}");
+        Assert.Equal(3, blocks.Count);
+        Assert.DoesNotContain("(warning)", error, StringComparison.Ordinal);
+        Assert.Contains("fence_rehearsal (plug n1) says on\n", output, StringComparison.Ordinal);
+        Assert.Matches("n1 by n[23]: ", output);
+        Assert.Equal(["n1.off"], Directory.GetFiles(_folder, "*.off").Select(Path.GetFileName));
+    }
+
+    [GeneratedRegex("(?ms)^```sh\n(?<text>.*?)^```$")]
+    private static partial Regex ShellBlock();
+}
