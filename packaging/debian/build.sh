@@ -65,7 +65,7 @@ package() {
 
 mkdir -p "$out"
 rm -f "$out"/membership{,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versions: whoever installs membership_*.deb means one
-tar -C "$files" --owner=0 --group=0 --sort=name --mtime="@$changed" -czf "$out/membership_${version}_$arch.tar.gz" .
+packaging/debian/tarball.sh "$files" "$out/membership_${version}_$arch.tar.gz" "$changed"
 package "$files" membership "postinst prerm postrm" "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
     'Description: cluster membership, quorum, failover and locks
  A daemon that keeps a group of machines in agreement on who belongs to it, who

@@ -1,0 +1,56 @@
+using System.Diagnostics;
+using System.Runtime.Versioning;
+using Xunit;
+
+namespace Membership.Repo.Tests;
+
+/// <summary>The tarball for systems without dpkg, unpacked into a scratch tree that is laid out like Fedora 42.</summary>
+[SupportedOSPlatform("linux")]
+public sealed class TarballTests : IDisposable
+{
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("membership-tarball-");
+
+    public void Dispose() => _scratch.Delete(recursive: true);
+
+    [Fact]
+    public void Unpacking_keeps_symbolic_links_and_the_modes_of_existing_directories()
+    {
+        string[] existing = ["root", "root/usr", "root/usr/bin", "root/etc", "root/etc/membership"];
+        string[] packed = ["usr/bin/mbr", "usr/sbin/membershipd", "usr/share/doc/membership/README.md"];
+        foreach (var directory in existing) Directory.CreateDirectory(At(directory), Private);
+        Directory.CreateSymbolicLink(At("root/usr/sbin"), "bin");
+        Write("root/usr/bin/ip");
+        foreach (var file in packed) Write($"files/{file}");
+        Directory.CreateDirectory(At("files/etc/membership"));
+        File.SetUnixFileMode(At("files/usr/sbin/membershipd"), Private);
+
+        Run(Path.Combine(Repository.Root, "packaging/debian/tarball.sh"), "files", "membership.tar.gz", "1700000000");
+        Run("tar", "-C", "root", "-xpzf", "membership.tar.gz");
+
+        Assert.Equal("bin", new DirectoryInfo(At("root/usr/sbin")).LinkTarget);
+        Assert.True(File.Exists(At("root/usr/sbin/ip")));
+        Assert.All(existing, directory => Assert.Equal(Private, File.GetUnixFileMode(At(directory))));
+        Assert.All(packed, file => Assert.Equal($"files/{file}", File.ReadAllText(At($"root/{file}"))));
+        Assert.Equal((UnixFileMode)0b111_101_101, File.GetUnixFileMode(At("root/usr/bin/membershipd")));
+    }
+
+    private string At(string path) => Path.Combine(_scratch.FullName, path);
+
+    private void Write(string path)
+    {
+        Directory.CreateDirectory(At(path[..path.LastIndexOf('/')]));
+        File.WriteAllText(At(path), path);
+    }
+
+    private void Run(string program, params string[] arguments)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { WorkingDirectory = _scratch.FullName, RedirectStandardError = true });
+        Assert.NotNull(process);
+        var errors = process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        Assert.Equal((0, ""), (process.ExitCode, errors));
+    }
+}
