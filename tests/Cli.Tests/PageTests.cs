@@ -25,7 +25,7 @@ public sealed class PageTests
     [InlineData("history", null, null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", "wrong", null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", Secret, null, null, HttpStatusCode.OK)]
-    [InlineData("history", Secret, "cluster.example:80", null, HttpStatusCode.NotFound)]   // the listener itself knows no such address
+    [InlineData("history", Secret, "cluster.example:80", null, HttpStatusCode.MisdirectedRequest)]
     [InlineData("history", Secret, null, "http://cluster.example", HttpStatusCode.MisdirectedRequest)]
     [InlineData("elsewhere", Secret, null, null, HttpStatusCode.NotFound)]
     public async Task Only_who_has_the_whole_address_sees_the_cluster(string path, string? secret, string? host, string? origin, HttpStatusCode expected)

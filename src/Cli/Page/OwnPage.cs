@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using System.Web;
 using Membership.Client;
 using Membership.Daemon.Browser;
 using Membership.V1;
@@ -12,22 +12,20 @@ namespace Membership.Cli.Page;
 /// <summary>Serves the page to browsers of this machine that know the secret, and does what they ask for through the daemon, so that its roles and its audit log hold.</summary>
 internal sealed class OwnPage : IDisposable
 {
-    private const int PortsTried = 20;
     private const int SecretBytes = 16;
     private const string Json = "application/json; charset=utf-8";
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
-    private readonly HttpListener _listener;
+    private readonly PageListener _listener;
     private readonly MembershipClient _daemon;
     private readonly string _secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));
     private readonly PictureJson _json = new(showsReasons: true);
-    private volatile Task? _broken;   // an answer that has failed as none should
 
-    private OwnPage(HttpListener listener, MembershipClient daemon, string address) => (_listener, _daemon, Address) = (listener, daemon, address);
+    private OwnPage(PageListener listener, MembershipClient daemon) => (_listener, _daemon) = (listener, daemon);
 
     /// <summary>Where it is. Who knows only that sees nothing.</summary>
-    public string Address { get; }
+    public string Address => $"http://{_listener.Authority}/";
 
     /// <summary>What a browser is to open. Whoever has it can do what this user can.</summary>
     public string AddressWithSecret => $"{Address}#{_secret}";
@@ -35,96 +33,82 @@ internal sealed class OwnPage : IDisposable
     /// <summary>Listens on a port of 127.0.0.1; 0: a free one.</summary>
     public static OwnPage Open(MembershipClient daemon, int port)
     {
-        for (var tries = 1; ; tries++)
+        try
         {
-            var address = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{(port == 0 ? Random.Shared.Next(20_000, 32_000) : port)}/");
-            var listener = new HttpListener { Prefixes = { address } };
-            try
-            {
-                listener.Start();
-                return new OwnPage(listener, daemon, address);
-            }
-            catch (HttpListenerException taken)
-            {
-                listener.Close();
-                if (port != 0 || tries == PortsTried) throw new CliException(ErrorCatalogue.CannotWrite, taken, ("file", address), ("detail", taken.Message));
-            }
+            return new OwnPage(new PageListener(port), daemon);
+        }
+        catch (SocketException taken)
+        {
+            throw new CliException(ErrorCatalogue.CannotWrite, taken, ("file", $"http://127.0.0.1:{port}/"), ("detail", taken.Message));
         }
     }
 
     /// <summary>Serves until it is cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Task RunAsync(CancellationToken cancellationToken) => _listener.RunAsync(AnswerAsync, cancellationToken);
+
+    public void Dispose() => _listener.Dispose();
+
+    private async Task AnswerAsync(PageRequest request, PageResponse response, CancellationToken cancellationToken)
     {
-        await using var stops = cancellationToken.Register(_listener.Stop);
         try
         {
-            while (true) _ = AnswerAsync(await _listener.GetContextAsync(), cancellationToken).ContinueWith(End, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            if (!IsMeant(request))
+                await response.SendAsync(
+                    HttpStatusCode.MisdirectedRequest, "this page is served under its own address only", cancellationToken);
+            else if (request.Method == "GET" && PageFiles.Find(request.Path) is var (text, type))
+                await response.SendAsync(HttpStatusCode.OK, text, type, cancellationToken);
+            else if (!KnowsSecret(request))
+                await response.SendAsync(HttpStatusCode.Forbidden, "open the whole address that mbr page has printed", cancellationToken);
+            else
+                await AskDaemonAsync(request, response, cancellationToken);
         }
-        catch (Exception over) when (over is HttpListenerException or ObjectDisposedException)
+        catch (MembershipException refused)
         {
-            if (_broken is { } broken) await broken;   // else it was Ctrl-C
-        }
-
-        void End(Task answer)
-        {
-            _broken = answer;
-            _listener.Stop();
+            // An event stream just ends: the page reports the silence and reconnects.
+            if (!response.HasStarted) await response.SendAsync(HttpStatusCode.Conflict, refused.Message, cancellationToken);
         }
     }
 
-    public void Dispose() => ((IDisposable)_listener).Dispose();
-
-    private async Task AnswerAsync(HttpListenerContext context, CancellationToken cancellationToken)
+    private async Task AskDaemonAsync(PageRequest request, PageResponse response, CancellationToken cancellationToken)
     {
-        try
+        var asked = PictureQuestion.Read(request.Query);
+        switch (request.Method, request.Path)
         {
-            await ServeAsync(context.Request, context.Response, cancellationToken);
-        }
-        catch (Exception gone) when (gone is MembershipException or HttpListenerException or IOException or OperationCanceledException or ObjectDisposedException)
-        {
-            context.Response.Abort();   // the browser has closed it, the daemon does not answer, or the command ends
-        }
-    }
-
-    private async Task ServeAsync(HttpListenerRequest request, HttpListenerResponse response, CancellationToken cancellationToken)
-    {
-        response.Headers["Content-Security-Policy"] = PageFiles.Policy;
-        response.Headers["X-Content-Type-Options"] = "nosniff";
-        response.Headers["Cache-Control"] = "no-store";
-        try
-        {
-            var query = HttpUtility.ParseQueryString(request.Url?.Query ?? "");
-            var asked = PictureQuestion.Read(query.AllKeys.OfType<string>().Select(key => (key, query[key] ?? "")));
-            switch (request.HttpMethod, request.Url?.AbsolutePath)
-            {
-                case var _ when !IsMeant(request): await SayAsync(response, 421, "this page is served under its own address only\n"); break;
-                case ("GET", var path) when PageFiles.Find(path) is var (text, type): await SayAsync(response, 200, text, type); break;
-                case var _ when !KnowsSecret(request): await SayAsync(response, 403, "open the whole address that mbr page has printed\n"); break;
-                case ("GET", "/live"): await LiveAsync(response, cancellationToken); break;
-                case ("GET", "/history"): await SayAsync(response, 200, _json.Of(await _daemon.History.GetAsync(new GetHistoryRequest { Last = PageFiles.EventsMax }, cancellationToken)), Json); break;
-                case ("GET", "/whatif"): await SayAsync(response, 200, _json.Of(await _daemon.WhatIf.SimulateAsync(asked.Suppositions, cancellationToken), await CommandAsync(asked, cancellationToken)), Json); break;
-                case ("POST", "/do"): await DoAsync(response, asked, query["era"], query["place"], cancellationToken); break;
-                default: await SayAsync(response, 404, "there is no such page\n"); break;
-            }
-        }
-        catch (MembershipException refused) when (!response.SendChunked)
-        {
-            await SayAsync(response, 409, $"{refused.Message}\n");
+            case ("GET", "/live"):
+                await LiveAsync(response, cancellationToken);
+                break;
+            case ("GET", "/history"):
+                var history = await _daemon.History.GetAsync(new GetHistoryRequest { Last = PageFiles.EventsMax }, cancellationToken);
+                await response.SendAsync(HttpStatusCode.OK, _json.Of(history), Json, cancellationToken);
+                break;
+            case ("GET", "/whatif"):
+                var outcome = await _daemon.WhatIf.SimulateAsync(asked.Suppositions, cancellationToken);
+                var command = await CommandAsync(asked, cancellationToken);
+                await response.SendAsync(HttpStatusCode.OK, _json.Of(outcome, command), Json, cancellationToken);
+                break;
+            case ("POST", "/do"):
+                await DoAsync(response, asked, request.Parameter("era"), request.Parameter("place"), cancellationToken);
+                break;
+            default:
+                await response.SendAsync(HttpStatusCode.NotFound, "there is no such page", cancellationToken);
+                break;
         }
     }
 
     /// <summary>Neither by a name that somebody else has point here, nor from another site's page.</summary>
-    private bool IsMeant(HttpListenerRequest request)
+    private bool IsMeant(PageRequest request)
     {
-        var own = Address["http://".Length..^1];
-        return request.UserHostName == own && (request.Headers["Origin"] is not { } origin || origin == $"http://{own}");
+        var own = new Uri(Address).Authority;   // without the port if that is 80, as browsers send it
+        return request.Headers.GetValueOrDefault("Host") == own
+            && (!request.Headers.TryGetValue("Origin", out var origin) || origin == $"http://{own}");
     }
 
-    private bool KnowsSecret(HttpListenerRequest request) => CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(request.Headers["X-Membership-Secret"] ?? ""), Encoding.ASCII.GetBytes(_secret));
+    private bool KnowsSecret(PageRequest request) => CryptographicOperations.FixedTimeEquals(
+        Encoding.ASCII.GetBytes(request.Headers.GetValueOrDefault("X-Membership-Secret", "")), Encoding.ASCII.GetBytes(_secret));
 
-    private async Task LiveAsync(HttpListenerResponse response, CancellationToken cancellationToken)
+    private async Task LiveAsync(PageResponse response, CancellationToken cancellationToken)
     {
-        (response.ContentType, response.SendChunked) = ("text/event-stream", true);
+        await response.StartEventsAsync(cancellationToken);
         var shown = "";
         for (var turn = 0; ; turn++)
         {
@@ -133,18 +117,19 @@ internal sealed class OwnPage : IDisposable
             var text = new StringBuilder();
             if (picture != shown) text.Append(CultureInfo.InvariantCulture, $"event: picture\ndata: {shown = picture}\n\n");
             if (turn % 2 == 0 && status.RingState != "stalled") text.Append(CultureInfo.InvariantCulture, $"event: beat\ndata: {PictureJson.Ages(status, TimeSpan.Zero, TimeProvider.System.GetUtcNow())}\n\n");
-            if (text.Length > 0) await response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(text.ToString()), cancellationToken);   // an empty chunk would end the answer
-            await response.OutputStream.FlushAsync(cancellationToken);
+            await response.WriteAsync(text.ToString(), cancellationToken);
             await Task.Delay(Pace, TimeProvider.System, cancellationToken);
         }
     }
 
-    private async Task DoAsync(HttpListenerResponse response, SimulateRequest asked, string? era, string? place, CancellationToken cancellationToken)
+    private async Task DoAsync(
+        PageResponse response, SimulateRequest asked, string? era, string? place, CancellationToken cancellationToken)
     {
         var now = await _daemon.Resources.ListAsync(cancellationToken);
         if ($"{now.Era}" != era || $"{now.Place}" != place)
         {
-            await SayAsync(response, 409, "The cluster has changed since that answer. Ask again what would happen.\n");
+            await response.SendAsync(
+                HttpStatusCode.Conflict, "The cluster has changed since that answer. Ask again what would happen.", cancellationToken);
             return;
         }
 
@@ -156,7 +141,7 @@ internal sealed class OwnPage : IDisposable
             else if (each.Act is { Action: ResourceAction.Start } start) await _daemon.Resources.StartAsync(start.Name, cancellationToken);
         }
 
-        await SayAsync(response, 200, "done\n");
+        await response.SendAsync(HttpStatusCode.OK, "done", cancellationToken);
     }
 
     /// <summary>What an operator would type for all of it; empty: a part of it nobody can do.</summary>
@@ -173,12 +158,5 @@ internal sealed class OwnPage : IDisposable
         return commands.Contains("") ? "" : string.Join(" && ", commands);
 
         string NameOf(uint node) => table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"{node}";
-    }
-
-    private static async Task SayAsync(HttpListenerResponse response, int status, string text, string type = "text/plain; charset=utf-8")
-    {
-        (response.StatusCode, response.ContentType) = (status, type);
-        await response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(text));
-        response.Close();
     }
 }

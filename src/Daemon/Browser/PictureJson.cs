@@ -1,12 +1,13 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Membership.Daemon.Telemetry;
 using Membership.V1;
 
 namespace Membership.Daemon.Browser;
 
 /// <summary>The cluster as the page draws it: nothing in it changes while nothing happens. Ages are told apart from it.</summary>
-/// <param name="showsReasons">With sentences that may quote the last line of a program.</param>
+/// <param name="showsReasons">Includes sentences that may quote programs and devices. Otherwise <see cref="Redaction"/> applies.</param>
 internal sealed class PictureJson(bool showsReasons)
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };   // it is read by a parser, and set as text
@@ -31,10 +32,21 @@ internal sealed class PictureJson(bool showsReasons)
             },
             ["nodes"] = List(status.Nodes, node => Of(node, resources.Nodes.FirstOrDefault(each => each.Node == node.Node))),
             ["services"] = List(resources.Resources, Of),
-            ["problems"] = List(status.Problems.Where(static problem => problem.HiddenMs == 0), Of),
+            ["problems"] = List(
+                status.Problems.Where(static problem => problem.HiddenMs == 0),
+                problem => Of(showsReasons ? problem : Redaction.Of(problem))),
         };
         if (quorum?.Witness is { } witness)
-            picture["witness"] = new JsonObject { ["address"] = witness.Address, ["votes"] = witness.Votes, ["granted"] = witness.Granted, ["reason"] = witness.Reason };
+        {
+            picture["witness"] = new JsonObject
+            {
+                ["address"] = witness.Address,
+                ["votes"] = witness.Votes,
+                ["granted"] = witness.Granted,
+                ["reason"] = showsReasons ? witness.Reason : "",
+            };
+        }
+
         return picture.ToJsonString(Plain);
     }
 
@@ -59,7 +71,7 @@ internal sealed class PictureJson(bool showsReasons)
         ["quorate"] = then.Quorate,
         ["quorum"] = then.QuorumReason,
         ["next"] = then.NextFailure,
-        ["notes"] = List(then.Notes, static note => note),
+        ["notes"] = showsReasons ? List(then.Notes, static note => note) : [],
         ["members"] = List(then.Members, static member => member),
         ["changes"] = List(then.Changes, change => new JsonObject
         {
@@ -73,18 +85,21 @@ internal sealed class PictureJson(bool showsReasons)
     }.ToJsonString(Plain);
 
     /// <summary>What happened.</summary>
-    public string Of(GetHistoryResponse history) => new JsonObject { ["events"] = List(history.Events, Of) }.ToJsonString(Plain);
+    public string Of(GetHistoryResponse history) => new JsonObject
+    {
+        ["events"] = List(history.Events, happened => Of(showsReasons ? happened : Redaction.Of(happened))),
+    }.ToJsonString(Plain);
 
     private static JsonArray List<T>(IEnumerable<T> items, Func<T, JsonNode?> each) => new([.. items.Select(each)]);
 
-    private JsonObject Of(HistoryEvent happened)
+    private static JsonObject Of(HistoryEvent happened)
     {
         var told = new JsonObject
         {
             ["at"] = happened.UnixMs,
             ["kind"] = happened.Kind,
             ["text"] = happened.Text,
-            ["reason"] = showsReasons ? happened.Reason : "",
+            ["reason"] = happened.Reason,
             ["silent_ms"] = happened.SilentMs,
             ["owner"] = happened.Owner,
             ["members"] = List(happened.Members, static member => member),
@@ -115,18 +130,13 @@ internal sealed class PictureJson(bool showsReasons)
         ["reason"] = showsReasons ? resource.Reason : "",
     };
 
-    /// <summary>Sentences about services quote what programs said.</summary>
-    private JsonObject Of(Problem problem)
+    private static JsonObject Of(Problem problem) => new()
     {
-        var isQuoting = !showsReasons && problem.Id.StartsWith("resource-", StringComparison.Ordinal);
-        return new JsonObject
-        {
-            ["id"] = problem.Id,
-            ["level"] = problem.Level.ToString().ToLowerInvariant(),
-            ["text"] = isQuoting ? $"{problem.About} is not as it should be." : problem.Text,
-            ["next"] = isQuoting ? "This page shows no reasons; mbr does." : problem.Next,
-            ["command"] = isQuoting ? $"mbr why {problem.About}" : problem.Command,
-            ["on"] = problem.On,
-        };
-    }
+        ["id"] = problem.Id,
+        ["level"] = problem.Level.ToString().ToLowerInvariant(),
+        ["text"] = problem.Text,
+        ["next"] = problem.Next,
+        ["command"] = problem.Command,
+        ["on"] = problem.On,
+    };
 }

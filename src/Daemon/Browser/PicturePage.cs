@@ -1,9 +1,9 @@
 using System.Globalization;
-using System.Net;
 using Grpc.Core;
 using Membership.Daemon.Chronicle;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Telemetry;
 using Membership.Daemon.WhatIf;
 using Membership.V1;
 using Microsoft.AspNetCore.Http;
@@ -25,6 +25,10 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
     /// <summary>Between two pictures.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
+    private const string ForeignHost =
+        "this page is not served under this host name: use its IP address, or add the name to api.page_hosts\n";
+
+    private readonly PageHosts _hosts = PageHosts.Of(current);
     private int _readers;
 
     /// <summary>Answers one request; false: it has no such path.</summary>
@@ -35,7 +39,8 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
         if (file is null && path is not ("/live" or "/whatif" or "/history")) return false;
         context.Response.Headers.ContentSecurityPolicy = PageFiles.Policy;
         context.Response.Headers["Referrer-Policy"] = "no-referrer";
-        if (!IsMeant(context.Request.Host)) await SayAsync(context, StatusCodes.Status421MisdirectedRequest, "this page is served under its address, localhost and the names of nodes only\n");
+        if (!await _hosts.AllowsAsync(context.Request.Host.Host, context.RequestAborted))
+            await SayAsync(context, StatusCodes.Status421MisdirectedRequest, ForeignHost);
         else if (!HttpMethods.IsGet(context.Request.Method)) await SayAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is for reading only\n");
         else if (path == "/live") await LiveAsync(context);
         else if (path == "/whatif") await WhatIfAsync(context);
@@ -43,10 +48,6 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
         else if (file is var (text, type)) await SayAsync(context, StatusCodes.Status200OK, text, type);
         return true;
     }
-
-    /// <summary>A foreign web site that has its name point to this address reads nothing through somebody's browser.</summary>
-    private bool IsMeant(HostString host) =>
-        IPAddress.TryParse(host.Host.Trim('[', ']'), out _) || host.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || current.Value.Nodes.Any(node => node.Name.Equals(host.Host, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The picture at each change, and a beat each second for as long as the ring thread answers: a page that hears none says that its picture is old.</summary>
     private async Task LiveAsync(HttpContext context)
@@ -61,6 +62,7 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
 
             context.Response.ContentType = "text/event-stream";
             context.Response.Headers.CacheControl = "no-store";
+            context.Response.Headers["X-Accel-Buffering"] = "no";   // otherwise nginx holds the events back until its buffer is full
             using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stops);
             var (shown, seen) = ("", -1);
             for (var turn = 0; ; turn++)

@@ -4,6 +4,7 @@
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
 const SECRET = location.hash.slice(1);   // of `mbr page`, which can also do what it shows
+const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
 const NODE_WIDTH_MIN = 140;
 const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
 const $ = id => document.getElementById(id);
@@ -17,8 +18,10 @@ const networks = new Set();         // a daemon that hears nobody names none, an
 let events = [];                    // what happened, the oldest first
 let past = null;                    // the cluster after one of them, in place of now
 let losses = [];                    // what the loss of each machine would do, as far as it was asked
+let copied = null;                  // the last use of a copy button: { text, at, result }
 const moved = new Map();            // service -> { from, at }: seen since this page is open
 
+// Paths are relative, so that a reverse proxy can serve the page below any path.
 const get = (path, method = 'GET') => fetch(path, { method, headers: SECRET ? { 'X-Membership-Secret': SECRET } : {} });
 
 // ---------- building elements
@@ -63,7 +66,12 @@ function span(ms) {
   if (ms < 3_600_000) return `${Math.floor(ms / 60_000)} min`;
   return ms < 86_400_000 ? `${Math.floor(ms / 3_600_000)} h ${Math.floor(ms / 60_000) % 60} min` : many(Math.floor(ms / 86_400_000), 'day');
 }
-const clock = ms => new Date(ms).toLocaleTimeString([], { hour12: false });
+function clock(ms) {
+  const at = new Date(ms);
+  const time = at.toLocaleTimeString([], { hourCycle: 'h23' });
+  if (at.toDateString() === new Date().toDateString()) return time;
+  return `${at.toLocaleDateString([], { month: 'short', day: 'numeric' })} ${time}`;
+}
 const nameOf = id => cluster.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
 const isOld = () => performance.now() - heard > OLD_AFTER_MS;
 
@@ -122,14 +130,39 @@ function drawVotes() {
   return h('div', { class: 'votes', role: 'img', 'aria-label': cluster.quorum.reason }, boxes);
 }
 
+const isAlike = (one, other) => one.next === other.next && one.id.split(':')[0] === other.id.split(':')[0];
+
 function drawProblems() {
-  const like = problem => problem.level === 'note' ? cluster.problems.filter(other => other.level === 'note' && other.next === problem.next) : [problem];   // a note of each node says it once
+  const like = problem => problem.level === 'note' ? cluster.problems.filter(other => other.level === 'note' && isAlike(other, problem)) : [problem];   // a note of each node says it once
   $('problems').replaceChildren(...isOld() ? [] : cluster.problems.filter(problem => like(problem)[0] === problem).slice(0, 12).map(problem =>
     h('li', { class: problem.level }, h('b', {}, problem.text), like(problem).length > 1 && h('div', { class: 'dim' }, `And ${like(problem).length - 1} more like it.`), problem.next, problem.command && h('div', {}, command(problem.on ? `${problem.command}     # on ${problem.on}` : problem.command)))));
 }
 
 function command(text) {
-  return button(`copy ${text}`, { class: 'command', title: 'copy', onclick: () => navigator.clipboard?.writeText(text) }, h('code', {}, text), h('small', { class: 'dim' }, 'copy'));
+  const label = copied?.text === text && performance.now() - copied.at < COPIED_FOR_MS ? copied.result : 'copy';
+  return button(`copy ${text}`, { class: 'command', title: 'copy', onclick: () => copy(text) },
+    h('code', {}, text), h('small', { class: 'dim' }, label));
+}
+
+// navigator.clipboard exists only with HTTPS and on localhost, and the user can deny it.
+async function copy(text) {
+  const isCopied = navigator.clipboard
+    ? await navigator.clipboard.writeText(text).then(() => true, () => copyBySelection(text))
+    : copyBySelection(text);
+  copied = { text, at: performance.now(), result: isCopied ? 'copied' : 'the browser refuses to copy' };
+  $('spoken').textContent = copied.result;
+  draw();
+}
+
+function copyBySelection(text) {
+  const focused = document.activeElement;
+  const field = h('textarea', { readonly: '', style: { position: 'fixed', top: '0', opacity: '0' } }, text);
+  document.body.append(field);
+  field.select();
+  const isCopied = document.execCommand('copy');
+  field.remove();
+  focused?.focus({ preventScroll: true });
+  return isCopied;
 }
 
 // ---------- the picture: places follow from the configuration alone, so that nothing jumps when something happens
@@ -209,7 +242,7 @@ function drawService(service) {
 
 function drawSide(all) {
   if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `See whether the daemon of ${cluster.asked} runs, or ask another machine:`), command('mbr status')));
-  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hour12: false })), h('h3', {}, past.text), past.reason && h('p', {}, past.reason)));
+  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, past.text), past.reason && h('p', {}, past.reason)));
   const [kind, name] = (selected ?? '').split('/');
   const node = kind === 'node' && cluster.nodes.find(each => each.id === Number(name));
   const service = kind === 'service' && all.find(each => each.name === name);
@@ -277,7 +310,7 @@ function resultOf(then) {
 }
 
 async function ask(question) {
-  const answer = await get(`/whatif?${question}`);
+  const answer = await get(`whatif?${question}`);
   return answer.ok ? { then: await answer.json() } : { problem: await answer.text() };
 }
 
@@ -298,7 +331,7 @@ async function doIt() {
   const { question, title, then } = game;
   game = { question, title, result: 'under way …' };
   draw();
-  const answer = await get(`/do?${question}&era=${then.era}&place=${then.place}`, 'POST').catch(() => null);
+  const answer = await get(`do?${question}&era=${then.era}&place=${then.place}`, 'POST').catch(() => null);
   if (game?.question === question) game = answer?.ok ? null : { question, title, result: answer ? await answer.text() : 'mbr page does not answer any more.' };
   draw();
 }
@@ -308,7 +341,7 @@ function select(what) { selected = selected === what ? null : what; game = past 
 // ---------- what happened, the latest first, and how the cluster was then
 
 async function readPast() {
-  const answer = await get('/history').catch(() => null);
+  const answer = await get('history').catch(() => null);
   if (!answer?.ok) return;
   ({ events } = await answer.json());
   const isBad = event => /is lost|are lost|no quorum|runs nowhere|was switched off/.test(event.text);
@@ -395,7 +428,7 @@ function take(event) {
 async function listen() {
   for (;;) {
     try {
-      const reader = (await get('/live')).body.pipeThrough(new TextDecoderStream()).getReader();
+      const reader = (await get('live')).body.pipeThrough(new TextDecoderStream()).getReader();
       let text = '';
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         const events = (text + part.value).split('\n\n');

@@ -12,6 +12,9 @@ internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint?
     /// <summary>What whoever reaches the page may see of the cluster.</summary>
     public PageShows PageShows { get; init; }
 
+    /// <summary>Further host names under which the page is served, such as that of a reverse proxy.</summary>
+    public IReadOnlyList<string> PageHosts { get; init; } = [];
+
     /// <summary>Certificate, key and authorities of the TCP listener.</summary>
     public required TlsFiles Tls { get; init; }
 

@@ -31,6 +31,19 @@ internal sealed partial class ConfigurationReader
         return tcp;
     }
 
+    private List<string> ReadPageHosts(MapBinder map)
+    {
+        const string Remedy = "Write for example cluster.example.com, without a scheme, port, path or wildcard.";
+        List<string> hosts = [];
+        foreach (var (host, at, path) in map.TextOrTexts("page_hosts", "a host name", Remedy))
+        {
+            // Browsers send international names in their ASCII form (xn--).
+            if (Ascii.IsValid(host) && Uri.CheckHostName(host) != UriHostNameType.Unknown) hosts.Add(host);
+            else _mistakes.Add(at, path, $"is {Printable.Value(host)}, not a host name. {Remedy}");
+        }
+        return hosts;
+    }
+
     private TlsFiles ReadTls(MapBinder? api)
     {
         var map = api?.Map("tls", "Write for example tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.", "ca", "certificate", "key");

@@ -166,7 +166,8 @@ internal sealed partial class ConfigurationReader
     private ApiConfiguration ReadApi(MapBinder file)
     {
         const string Remedy = "Write for example api: { socket: /run/membership/api.sock }, or delete the line.";
-        if (file.Map("api", Remedy, "socket", "tcp", "tls", "roles", "page", "page_shows") is not { } map) return new ApiConfiguration(null, null, null) { Tls = ReadTls(null), Roles = [] };
+        if (file.Map("api", Remedy, "socket", "tcp", "tls", "roles", "page", "page_shows", "page_hosts") is not { } map)
+            return new ApiConfiguration(null, null, null) { Tls = ReadTls(null), Roles = [] };
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
         var page = map.Text("page", "an address and port", "Write for example 127.0.0.1:7800.");
         IPEndPoint? at = null;
@@ -174,6 +175,12 @@ internal sealed partial class ConfigurationReader
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
             map.Warn("page", $"is {at}, not a loopback address: whoever reaches it may read metrics and health. Write 127.0.0.1:{at.Port}, or see to it that only a management network does.");
         var shows = map.Choice("page_shows", PageShows.Nothing, ("nothing", PageShows.Nothing), ("names", PageShows.Names), ("reasons", PageShows.Reasons));
-        return new ApiConfiguration(socket, tcp, at) { PageShows = shows, Tls = ReadTls(map), Roles = ReadRoles(map, tcp is not null) };
+        return new ApiConfiguration(socket, tcp, at)
+        {
+            PageShows = shows,
+            PageHosts = ReadPageHosts(map),
+            Tls = ReadTls(map),
+            Roles = ReadRoles(map, tcp is not null),
+        };
     }
 }

@@ -54,6 +54,7 @@ internal static class EffectiveConfiguration
         }
         yield return Word("api.page", c.Api.Page?.ToString() ?? "none");
         yield return Word("api.page_shows", c.Api.PageShows.ToString().ToLowerInvariant());
+        yield return Word("api.page_hosts", c.Api.PageHosts.Count == 0 ? "none" : string.Join(",", c.Api.PageHosts));
         yield return Word("telemetry.otlp", c.Telemetry.Otlp?.ToString() ?? "none");
         yield return Word("telemetry.protocol", c.Telemetry.Protocol.ToString().ToLowerInvariant());
         yield return Time("telemetry.interval", c.Telemetry.Interval);

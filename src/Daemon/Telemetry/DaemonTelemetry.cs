@@ -57,7 +57,8 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         if (page is null) return new DaemonTelemetry(identity, source, clock, null, logger);
         try
         {
-            return new DaemonTelemetry(identity, source, clock, await PageServer.StartAsync(page, source, loggers), logger);
+            var server = await PageServer.StartAsync(page, source, identity.Configuration, loggers);
+            return new DaemonTelemetry(identity, source, clock, server, logger);
         }
         catch (Exception unusable) when (unusable is IOException or System.Net.Sockets.SocketException)
         {

@@ -60,17 +60,21 @@ internal static class HealthChecks
     };
 
     /// <summary>Every named check.</summary>
-    public static IReadOnlyList<HealthCheck> All(TelemetrySnapshot? snapshot) =>
-        snapshot is null ? [Live(null) with { Name = HealthNames.Ring }] : [Ring(snapshot), .. Judged.Select(check => Of(snapshot, check.Name, check.Well, check.Kinds))];
+    /// <param name="snapshot">Null if the ring thread has never answered.</param>
+    /// <param name="showsReasons">Details may quote program output. Otherwise <see cref="Redaction"/> applies.</param>
+    public static IReadOnlyList<HealthCheck> All(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
+        ? [Live(null) with { Name = HealthNames.Ring }]
+        : [Ring(snapshot), .. Judged.Select(check => Of(snapshot, check.Name, check.Well, check.Kinds, showsReasons))];
 
     private static HealthCheck Ring(TelemetrySnapshot snapshot) =>
         Live(snapshot) is { IsHealthy: false } dead ? dead with { Name = HealthNames.Ring }
         : new HealthCheck(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no view is installed yet");
 
-    private static HealthCheck Of(TelemetrySnapshot snapshot, string name, string well, ProblemKind[] kinds)
+    private static HealthCheck Of(TelemetrySnapshot snapshot, string name, string well, ProblemKind[] kinds, bool showsReasons)
     {
         var self = snapshot.Identity.Self.Id.Value;
         var found = snapshot.Problems.Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Is(problem))).ToList();
-        return new HealthCheck(name, found.Count == 0, found.Count == 0 ? well : string.Join(' ', found.Take(DetailsMax).Select(static problem => problem.Text)));
+        var details = found.Take(DetailsMax).Select(problem => (showsReasons ? problem : Redaction.Of(problem)).Text);
+        return new HealthCheck(name, found.Count == 0, found.Count == 0 ? well : string.Join(' ', details));
     }
 }

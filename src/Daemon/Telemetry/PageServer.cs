@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Membership.Daemon.Configuration;
 using Membership.Grpc.Server;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -16,24 +17,17 @@ namespace Membership.Daemon.Telemetry;
 /// <remarks>It knows no users. Whoever reaches the address may read; it belongs on loopback or a management network.</remarks>
 internal sealed class PageServer : IAsyncDisposable
 {
-    /// <summary>Connections at a time; further ones are closed at once.</summary>
-    public const int ConnectionsMax = 64;
-
-    /// <summary>Bytes of a request line; longer ones get 414.</summary>
-    public const int RequestLineBytesMax = 2048;
-
-    /// <summary>Bytes of all headers of a request; more get 431.</summary>
-    public const int HeaderBytesMax = 8192;
-
-    private const int HeadersMax = 32;
-    private static readonly TimeSpan HeadersWithin = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan KeptAlive = TimeSpan.FromSeconds(75);   // longer than the usual pace of scraping
 
     private readonly WebApplication _app;
+    private readonly PageHosts _hosts;
+    private readonly bool _showsReasons;
 
-    private PageServer(WebApplication app, IPEndPoint address)
+    private PageServer(WebApplication app, IPEndPoint address, CurrentConfiguration current)
     {
         _app = app;
+        _hosts = PageHosts.Of(current);
+        _showsReasons = current.Value.Api.PageShows == PageShows.Reasons;
         Address = new Uri($"http://{address}/");
     }
 
@@ -45,7 +39,8 @@ internal sealed class PageServer : IAsyncDisposable
 
     /// <summary>Listens.</summary>
     /// <exception cref="IOException">The address is in use or not of this machine.</exception>
-    public static async Task<PageServer> StartAsync(IPEndPoint address, TelemetrySource source, ILoggerFactory loggers)
+    public static async Task<PageServer> StartAsync(
+        IPEndPoint address, TelemetrySource source, CurrentConfiguration current, ILoggerFactory loggers)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
@@ -56,7 +51,7 @@ internal sealed class PageServer : IAsyncDisposable
         var app = builder.Build();
         try
         {
-            var server = new PageServer(app, address);
+            var server = new PageServer(app, address, current);
             app.Run(context => server.AnswerAsync(context, source));
             await app.StartAsync();
             return server;
@@ -79,13 +74,13 @@ internal sealed class PageServer : IAsyncDisposable
     private static void Limit(KestrelServerOptions kestrel, IPEndPoint address)
     {
         kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxConcurrentConnections = ConnectionsMax;
+        kestrel.Limits.MaxConcurrentConnections = PageLimits.ConnectionsMax;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.MaxRequestBodySize = 0;
-        kestrel.Limits.MaxRequestLineSize = RequestLineBytesMax;
-        kestrel.Limits.MaxRequestHeadersTotalSize = HeaderBytesMax;
-        kestrel.Limits.MaxRequestHeaderCount = HeadersMax;
-        kestrel.Limits.RequestHeadersTimeout = HeadersWithin;
+        kestrel.Limits.MaxRequestLineSize = PageLimits.RequestLineBytesMax;
+        kestrel.Limits.MaxRequestHeadersTotalSize = PageLimits.HeaderBytesMax;
+        kestrel.Limits.MaxRequestHeaderCount = PageLimits.HeadersMax;
+        kestrel.Limits.RequestHeadersTimeout = PageLimits.HeadersWithin;
         kestrel.Limits.KeepAliveTimeout = KeptAlive;
         kestrel.Listen(address, static listen => listen.Protocols = HttpProtocols.Http1);
     }
@@ -123,15 +118,25 @@ internal sealed class PageServer : IAsyncDisposable
         _ => WriteAsync(context, StatusCodes.Status400BadRequest, "quorum may only be \"required\"\n"),
     };
 
-    private static Task HealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
+    // Probes send any Host header, so it never changes the status. Under a foreign name the checks have no sentences.
+    private async Task HealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
     {
-        var checks = HealthChecks.All(snapshot);
+        var checks = HealthChecks.All(snapshot, _showsReasons);
         var isHealthy = checks.All(static check => check.IsHealthy);
         var text = new StringBuilder();
         if (context.Request.Query.ContainsKey("verbose"))
-            foreach (var check in checks) text.Append($"[{(check.IsHealthy ? '+' : '-')}] {check.Name}: {check.Detail}\n");
+        {
+            var isAllowed = await _hosts.AllowsAsync(context.Request.Host.Host, context.RequestAborted);
+            foreach (var check in checks)
+            {
+                var detail = isAllowed ? check.Detail
+                    : check.IsHealthy ? "ok" : "failed (no details under this host name; see api.page_hosts)";
+                text.Append($"[{(check.IsHealthy ? '+' : '-')}] {check.Name}: {detail}\n");
+            }
+        }
+
         text.Append(isHealthy ? "healthy\n" : "unhealthy\n");
-        return WriteAsync(context, isHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, text.ToString());
+        await WriteAsync(context, isHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, text.ToString());
     }
 
     private static Task WriteAsync(HttpContext context, HealthCheck check) => WriteAsync(

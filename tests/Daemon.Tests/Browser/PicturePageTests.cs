@@ -67,6 +67,16 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Behind_a_reverse_proxy_events_are_not_buffered_and_no_path_leaves_the_prefix()
+    {
+        using var live = await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead);
+
+        Assert.Equal("no", Assert.Single(live.Headers.GetValues("X-Accel-Buffering")));
+        Assert.DoesNotMatch("(href|src)=\"/", (await _node.GetAsync("")).Text);
+        Assert.DoesNotMatch("(get|fetch)\\(['\"`]/", (await _node.GetAsync("page.js")).Text);
+    }
+
+    [Fact]
     public async Task A_picture_comes_once_until_something_changes_and_beats_as_long_as_the_ring_thread_answers()
     {
         using var live = await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
@@ -92,7 +102,7 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
 
         var problems = (await NextAsync(live, "picture")).GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("text").GetString());
 
-        Assert.Equal(["db is not as it should be.", "The disk of n1 is almost full."], problems);
+        Assert.Equal(["db is not running.", "The disk of n1 is almost full."], problems);
     }
 
     [Fact]

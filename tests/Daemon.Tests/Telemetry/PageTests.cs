@@ -50,7 +50,7 @@ public sealed class PageTests
         var names = verbose.Split('\n', StringSplitOptions.RemoveEmptyEntries).SkipLast(1).Select(line => line.Split(' ', ':')[1]);
         Assert.Equal(["ring", "quorum", "witness", "links", "disk", "clock_stall", "keys_expiring", "clients_slow", "services"], names);
         Assert.Contains("[-] links: n2 is unreachable: ", verbose, StringComparison.Ordinal);
-        Assert.Contains("[-] witness: The witness 127.0.0.9:5403 does not answer n1", verbose, StringComparison.Ordinal);
+        Assert.Contains("[-] witness: The witness 127.0.0.9:5403 needs attention.", verbose, StringComparison.Ordinal);
         Assert.Contains("[+] ring: ", verbose, StringComparison.Ordinal);
         Assert.Equal("unhealthy\n", (await node.GetAsync("healthz")).Text);
     }

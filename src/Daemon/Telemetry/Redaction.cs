@@ -1,0 +1,70 @@
+using Membership.V1;
+
+namespace Membership.Daemon.Telemetry;
+
+/// <summary>Removes what unauthenticated readers may not see unless <c>api.page_shows</c> is <c>reasons</c>.</summary>
+/// <remarks>
+/// Sentences can quote program output, fence device addresses and the configuration file. Only the kinds listed here keep their
+/// sentences, so a new kind, or one that only a newer node knows, is redacted. List a kind only if none of its sentences quotes anything.
+/// </remarks>
+internal static class Redaction
+{
+    private static readonly HashSet<string> PublicProblems =
+    [
+        "no-quorum", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
+        "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby",
+        "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice",
+        "disk-full", "disk-low", "disk-failing", "certificate", "clock", "stalls", "client-slow",
+        "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable",
+    ];
+
+    private static readonly HashSet<string> PublicEvents = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
+
+    /// <summary>The problem itself if its kind is public, otherwise a copy that names only its kind and subject.</summary>
+    public static Problem Of(Problem problem)
+    {
+        var kind = problem.Id.Split(':')[0];
+        if (PublicProblems.Contains(kind)) return problem;
+        var isResource = kind.StartsWith("resource-", StringComparison.Ordinal);
+        return new Problem
+        {
+            Id = problem.Id,
+            Level = problem.Level,
+            About = problem.About,
+            Text = Summary(kind, problem.About),
+            Next = "This page does not show the details; mbr does.",
+            Command = isResource ? $"mbr why {problem.About}" : "mbr status",
+        };
+    }
+
+    /// <summary>A copy of a history event without its reason, and without its text unless its kind is public.</summary>
+    public static HistoryEvent Of(HistoryEvent happened) => new(happened)
+    {
+        Reason = "",
+        Text = happened.Kind switch
+        {
+            var kind when PublicEvents.Contains(kind) => happened.Text,
+            "operator" => "an operator ran a command",
+            "files" => "the configuration changed",
+            "lock" => "the locks of a lost node were released",
+            var kind => $"an event of kind {kind}",
+        },
+    };
+
+    private static string Summary(string kind, string about) => kind switch
+    {
+        "resource-down" => $"{about} is not running.",
+        "resource-unknown" => $"The state of {about} is unknown.",
+        "resource-moving" => $"{about} is starting or stopping.",
+        "resource-failures" => $"{about} has failed before.",
+        "resource-held" => $"{about} is held by an operator.",
+        "fence-device" => $"A fence device of {about} needs attention.",
+        "fence-missing" => "Some nodes cannot be fenced.",
+        "fence-running" => $"{about} is being fenced.",
+        "machine-off" => $"{about} was fenced and stays off.",
+        "watchdog" => $"The watchdog of {about} needs attention.",
+        "witness" => $"The witness {about} needs attention.",
+        "file-mistake" => $"The configuration file of {about} has an error.",
+        _ => $"{about} has a problem of kind {kind}.",
+    };
+}
