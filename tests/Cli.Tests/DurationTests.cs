@@ -13,7 +13,11 @@ public sealed class DurationTests
     [InlineData("1.5h", 54_000_000_000L)]
     [InlineData("NaN", null)]
     [InlineData("-1s", null)]
-    [InlineData("1d", null)]
+    [InlineData("1d", TimeSpan.TicksPerDay)]
+    [InlineData("1h30m", 90 * TimeSpan.TicksPerMinute)]
+    [InlineData("1h30", null)]
+    [InlineData("1y", null)]
+    [InlineData("5000000d5000000d5000000d", null)]
     [InlineData("999999999999h", null)]
     public void A_duration_is_a_number_and_a_unit(string text, long? ticks) => Assert.Equal(ticks, Durations.TryParse(text, out var duration) ? duration.Ticks : null);
 

@@ -12,7 +12,7 @@ internal static class HistoryCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var since = new Option<string?>("--since") { Description = "From then on: a time (\"03:12\", \"2026-12-21 03:12\") or so long ago (2h).", HelpName = "TIME" };
+        var since = new Option<string?>("--since") { Description = $"Nothing earlier than this: {Moment.Forms}.", HelpName = "TIME" };
         var until = new Option<string?>("--until") { Description = "Nothing later than this.", HelpName = "TIME" };
         var about = new Option<string?>("--about") { Description = "Only what is about this node or resource.", HelpName = "NAME" };
         var last = new Option<int>("--last") { Description = "So many of the latest, 1 to 10000.", DefaultValueFactory = static _ => 50, HelpName = "N" };
@@ -20,10 +20,11 @@ internal static class HistoryCommand
         return new Command("history", "Tell what happened when, and why, as the asked node has seen it: members, quorum, links, services with their silence, locks of lost nodes, changed files, and what operators asked for.") { since, until, about, last, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var wanted = Values.Within(parse, last, 1, 10_000);
+            var from = Moment.Read(host, "--since", parse.GetValue(since));
             var request = new GetHistoryRequest
             {
-                FromUnixMs = Moment.Read(host, "--since", parse.GetValue(since)),
-                ToUnixMs = Moment.Read(host, "--until", parse.GetValue(until)),
+                FromUnixMs = from,
+                ToUnixMs = Moment.Read(host, "--until", parse.GetValue(until), start: from),
                 About = parse.GetValue(about) ?? "",
                 Last = (uint)wanted + 1,   // whether there is more
             };

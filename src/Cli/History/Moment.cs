@@ -1,24 +1,77 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Membership.Cli.History;
 
-/// <summary>A moment as people write it.</summary>
-internal static class Moment
+/// <summary>Reads a point in time from the command line. Text that is not understood completely, or is ambiguous, is refused.</summary>
+internal static partial class Moment
 {
-    /// <summary>Milliseconds since 1970, and 1 for all before; 0 where nothing is written. A time without a day is the last one that has passed.</summary>
-    public static long Read(CliHost host, string option, string? text)
+    /// <summary>The accepted forms, for help texts.</summary>
+    public const string Forms = "03:12, \"2026-12-21 03:12\", 2026-12-21T03:12:00Z, \"Dec 21 03:12:00\", yesterday, 2h or 7d";
+
+    private static readonly Dictionary<string, TimeSpan> Units = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["sec"] = TimeSpan.FromSeconds(1),
+        ["second"] = TimeSpan.FromSeconds(1),
+        ["min"] = TimeSpan.FromMinutes(1),
+        ["minute"] = TimeSpan.FromMinutes(1),
+        ["hour"] = TimeSpan.FromHours(1),
+        ["day"] = TimeSpan.FromDays(1),
+        ["week"] = TimeSpan.FromDays(7),
+    };
+
+    /// <summary>Milliseconds since 1970, at least 1; 0 if <paramref name="text"/> is null.</summary>
+    /// <param name="host">Provides the clock and the local time zone.</param>
+    /// <param name="option">Named in the error.</param>
+    /// <param name="text">A time of day without a date means its latest occurrence up to now.</param>
+    /// <param name="start">The start of the range that this moment ends, or 0. The result is never earlier.</param>
+    /// <exception cref="CliException">The text is not a time, is ambiguous, or is before <paramref name="start"/>.</exception>
+    public static long Read(CliHost host, string option, string? text, long start = 0)
     {
         if (text is null) return 0;
-        var now = host.Time.GetLocalNow();
-        if (Durations.TryParse(text, out var ago) && !text.Contains(':', StringComparison.Ordinal)) return Math.Max(1, now.ToUnixTimeMilliseconds() - (long)ago.TotalMilliseconds);
-        if (TimeOnly.TryParse(text, CultureInfo.InvariantCulture, out var time))
+        try
         {
-            var today = new DateTimeOffset(now.Date + time.ToTimeSpan(), now.Offset);
-            return (today > now ? today.AddDays(-1) : today).ToUnixTimeMilliseconds();
+            var moment = Math.Max(1, UnixMs(text.Trim(), host.Time, start));
+            return moment >= start ? moment : throw new FormatException("it is before the start of the range");
         }
-
-        if (DateTime.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out var moment))
-            return Math.Max(1, (long)(moment - DateTime.UnixEpoch - host.Time.LocalTimeZone.GetUtcOffset(moment)).TotalMilliseconds);
-        throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{option} is no time: {text}; write for example 03:12, \"2026-12-21 03:12\" or 2h"), ("help", "mbr history --help"));
+        catch (FormatException unreadable)
+        {
+            var problem = $"cannot use {option} {text}: {unreadable.Message}";
+            throw new CliException(ErrorCatalogue.CommandLine, unreadable, ("problem", problem), ("help", "mbr history --help"));
+        }
     }
+
+    private static long UnixMs(string text, TimeProvider time, long start)
+    {
+        var now = time.GetUtcNow();
+        if (text.Equals("now", StringComparison.OrdinalIgnoreCase)) return now.ToUnixTimeMilliseconds();
+        if (UnixTime().IsMatch(text)) return (long)(decimal.Parse(text[1..], CultureInfo.InvariantCulture) * 1000);
+        if (AmbiguousNumber().IsMatch(text))
+            throw new FormatException("the number is ambiguous; add a unit (90s), write a date (2026-12-21), or put @ before a Unix time");
+        if (Age(text) is { } age) return now.ToUnixTimeMilliseconds() - (long)age.TotalMilliseconds;
+        var written = CalendarTime.Parse(text, time.LocalTimeZone)
+            ?? throw new FormatException($"it is not a time; write for example {Forms}");
+        return written.Resolve(now, DateTimeOffset.FromUnixTimeMilliseconds(start)).ToUnixTimeMilliseconds();
+    }
+
+    /// <summary>Reads <c>2h</c>, journalctl's <c>-2h</c>, <c>2h ago</c> and <c>2 hours ago</c>.</summary>
+    private static TimeSpan? Age(string text)
+    {
+        var amount = text.EndsWith(" ago", StringComparison.OrdinalIgnoreCase) ? text[..^" ago".Length]
+            : text is ['-', .. var rest] ? rest : text;
+        if (Durations.TryParse(amount, out var age)) return age;
+        return CountedUnit().Match(amount) is { Success: true } counted && Units.TryGetValue(counted.Groups[2].Value, out var unit)
+            ? unit * int.Parse(counted.Groups[1].Value, CultureInfo.InvariantCulture)
+            : null;
+    }
+
+    [GeneratedRegex(@"^@[0-9]{1,11}(\.[0-9]{1,9})?\z")]
+    private static partial Regex UnixTime();
+
+    // A number alone counts seconds, unless it looks like 0312, a year, 20261221, a Unix time or 21.12.
+    [GeneratedRegex(@"^(0[0-9]+|20[1-9][0-9]|[0-9]{8,}|[0-9]*\.[0-9]*)\z")]
+    private static partial Regex AmbiguousNumber();
+
+    [GeneratedRegex(@"^([0-9]{1,6}) ?([a-zA-Z]+?)[sS]?\z")]
+    private static partial Regex CountedUnit();
 }

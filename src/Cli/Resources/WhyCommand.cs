@@ -11,7 +11,7 @@ internal static class WhyCommand
     public static Command Create(CliHost host)
     {
         var name = new Argument<string>("RESOURCE") { Description = "Its name, as in the configuration." };
-        var at = new Option<string?>("--at") { Description = "Where it was then, and what had led to it: a time (\"03:12\", \"2026-12-21 03:12\") or so long ago (2h).", HelpName = "TIME" };
+        var at = new Option<string?>("--at") { Description = $"Where it was then, and what had led to it: {Moment.Forms}.", HelpName = "TIME" };
         var also = HistoryCommand.Also();
         return new Command("why", "Tell why a resource is where it is: for each node why it is chosen or not, and what would change that.") { name, at, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {

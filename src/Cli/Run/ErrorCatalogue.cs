@@ -13,7 +13,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry NotADuration = new("MB1002", ExitCode.Usage,
         "{option} is not a duration: {value}",
-        "a duration is a number with a unit (us, ms, s, m, h); a number alone counts seconds",
+        "a duration is a number with a unit (us, ms, s, m, h, d, w); a number alone counts seconds",
         "write for example {option} 500ms or {option} 3s");
 
     public static readonly ErrorEntry NotASize = new("MB1003", ExitCode.Usage,

@@ -1,21 +1,44 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Text;
 
 /// <summary>Durations and sizes as people write and read them.</summary>
-internal static class Durations
+internal static partial class Durations
 {
-    private static readonly Dictionary<string, long> Times = new() { ["us"] = TimeSpan.TicksPerMicrosecond, ["ms"] = TimeSpan.TicksPerMillisecond, [""] = TimeSpan.TicksPerSecond, ["s"] = TimeSpan.TicksPerSecond, ["m"] = TimeSpan.TicksPerMinute, ["h"] = TimeSpan.TicksPerHour };
+    private static readonly Dictionary<string, long> Times = new()
+    {
+        ["us"] = TimeSpan.TicksPerMicrosecond,
+        ["ms"] = TimeSpan.TicksPerMillisecond,
+        [""] = TimeSpan.TicksPerSecond,
+        ["s"] = TimeSpan.TicksPerSecond,
+        ["m"] = TimeSpan.TicksPerMinute,
+        ["h"] = TimeSpan.TicksPerHour,
+        ["d"] = TimeSpan.TicksPerDay,
+        ["w"] = 7 * TimeSpan.TicksPerDay,
+    };
 
     private static readonly Dictionary<string, long> Sizes = new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
 
-    /// <summary>Reads <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>2m</c>, <c>1h</c>; a number alone counts seconds.</summary>
+    /// <summary>Reads <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c>, <c>1w</c>; a number alone counts seconds.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
-        var isRead = TryRead(text, NumberStyles.AllowDecimalPoint, Times, out var ticks);
-        duration = new TimeSpan(ticks);
-        return isRead;
+        duration = TimeSpan.Zero;
+        var parts = PartStart().Split(text);
+        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;   // 1h30 does not mean 1 hour and 30 seconds
+        var total = 0L;
+        foreach (var part in parts)
+        {
+            if (!TryRead(part, NumberStyles.AllowDecimalPoint, Times, out var ticks) || ticks > (long.MaxValue / 2) - total) return false;
+            total += ticks;
+        }
+
+        duration = new TimeSpan(total);
+        return true;
     }
+
+    [GeneratedRegex("(?<=[a-z])(?=[0-9])")]
+    private static partial Regex PartStart();
 
     /// <summary>Reads <c>64</c>, <c>16KiB</c>, <c>1MiB</c>, <c>10kB</c>, <c>1MB</c> as bytes.</summary>
     public static bool TryParseSize(string text, out long bytes) => TryRead(text, NumberStyles.None, Sizes, out bytes);
@@ -23,7 +46,7 @@ internal static class Durations
     private static bool TryRead(string text, NumberStyles style, Dictionary<string, long> units, out long value)
     {
         value = 0;
-        var digits = text.AsSpan().TrimEnd("BKMhikmsu");
+        var digits = text.AsSpan().TrimEnd("BKMdhikmsuw");
         if (!units.TryGetValue(text[digits.Length..], out var unit) || !decimal.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) || number > long.MaxValue / 2 / unit) return false;
         value = (long)decimal.Round(number * unit);
         return true;

@@ -1,0 +1,158 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Membership.Cli.History;
+
+/// <summary>A date, a time of day or both, as ISO 8601, journalctl, systemctl and <c>date</c> write them.</summary>
+/// <param name="Date">The words of the date; empty if there is only a time of day.</param>
+/// <param name="Clock">The time of day; midnight if there is only a date.</param>
+/// <param name="Zone">The zone that was written, or the local one.</param>
+/// <param name="IsDaylight">Set if an abbreviation such as CEST names one of the zone's two offsets.</param>
+internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan Clock, TimeZoneInfo Zone, bool? IsDaylight)
+{
+    /// <summary>A date without a year that is further ahead than this belongs to an earlier year.</summary>
+    private const int DaysAheadMax = 31;
+
+    /// <summary>The longest gap between two leap years.</summary>
+    private const int YearsBackMax = 8;
+
+    private static readonly string[] NamedMonths = ["MMM d yyyy", "MMMM d yyyy", "d MMM yyyy", "d MMMM yyyy"];
+    private static readonly string[] Unambiguous =
+        ["yyyy-M-d", "yyyy/M/d", "yyyy.M.d", "yyyy-M", "MMM yyyy", "MMMM yyyy", "d-MMM-yyyy", "d/MMM/yyyy", .. NamedMonths];
+    private static readonly string[] DayFirst = ["d/M/yyyy", "d.M.yyyy", "d-M-yyyy"];
+    private static readonly string[] MonthFirst = ["M/d/yyyy", "M.d.yyyy", "M-d-yyyy"];
+
+    /// <summary>Splits the text into date, time of day and zone. Null if it has neither a date nor a valid time of day.</summary>
+    public static CalendarTime? Parse(string text, TimeZoneInfo local)
+    {
+        var found = ClockPattern().Match(text);
+        if (TimeRange().IsMatch(text) || (found.Success ? ClockOf(found) : TimeSpan.Zero) is not { } clock) return null;
+        var rest = found.Success ? $"{text[..found.Index]} {text[(found.Index + found.Length)..]}" : text;
+        List<string> words = [.. rest.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)];
+        var (zone, isDaylight) = (local, (bool?)null);
+        if (words.FindIndex(word => ZoneOf(word, local) is not null) is >= 0 and var index && ZoneOf(words[index], local) is { } named)
+        {
+            (zone, isDaylight) = named;
+            words.RemoveAt(index);
+        }
+
+        return found.Success || words.Count > 0 ? new CalendarTime(words, clock, zone, isDaylight) : null;
+    }
+
+    /// <summary>The instant that is meant.</summary>
+    /// <param name="now">A time of day without a date means its latest occurrence up to now.</param>
+    /// <param name="start">If that occurrence is before this start of a range, the next one is meant.</param>
+    /// <exception cref="FormatException">The date is not understood, or the time does not exist or occurs twice in the zone.</exception>
+    public DateTimeOffset Resolve(DateTimeOffset now, DateTimeOffset start)
+    {
+        var wallClock = TimeZoneInfo.ConvertTime(now, Zone).DateTime;
+        if (Date.Count > 0) return On(DayOf(wallClock.Date));
+        var isPast = Offsets(wallClock.Date + Clock).Any(offset => wallClock.Date + Clock - offset <= now.UtcDateTime);
+        var day = isPast ? wallClock.Date : wallClock.Date.AddDays(-1);
+        return On(day + Clock < TimeZoneInfo.ConvertTime(start, Zone).DateTime ? day.AddDays(1) : day);
+    }
+
+    private DateTimeOffset On(DateTime day)
+    {
+        var at = day + Clock;
+        if (at.Year is < 1970 or 9999) return at.Year < 1970 ? DateTimeOffset.UnixEpoch : DateTimeOffset.MaxValue;
+        if (Zone.IsInvalidTime(at))
+        {
+            if (Clock == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // the day begins at 01:00
+            throw new FormatException("daylight saving time skips this time of day");
+        }
+
+        List<DateTimeOffset> instants = [.. Offsets(at).Select(offset => new DateTimeOffset(at, offset)).Order()];
+        if (IsDaylight is { } isDaylight) instants.RemoveAll(instant => Zone.IsDaylightSavingTime(instant) != isDaylight);
+        return instants switch
+        {
+            [] => throw new FormatException("this zone abbreviation does not apply on that date; write an offset such as +01:00"),
+            [var only] => only,
+            _ => throw new FormatException(string.Create(CultureInfo.InvariantCulture,
+                $"daylight saving time repeats this time; add {instants[0]:zzz} for the first or {instants[1]:zzz} for the second")),
+        };
+    }
+
+    private TimeSpan[] Offsets(DateTime at) => Zone.IsAmbiguousTime(at) ? Zone.GetAmbiguousTimeOffsets(at) : [Zone.GetUtcOffset(at)];
+
+    private DateTime DayOf(DateTime today)
+    {
+        var weekday = WeekdayOf(Date[0]);
+        var text = string.Join(' ', Date.Skip(weekday is null ? 0 : 1));
+        var day = text.ToLowerInvariant() switch
+        {
+            "today" => today,
+            "yesterday" => today.AddDays(-1),
+            _ => Exact(text, Unambiguous) ?? Numeric(text) ?? WithoutYear(text, today)
+                ?? throw new FormatException($"\"{string.Join(' ', Date)}\" is not a date or a known zone; examples: {Moment.Forms}"),
+        };
+        return weekday is null || weekday == day.DayOfWeek ? day : throw new FormatException($"that date is a {day.DayOfWeek}");
+    }
+
+    private static DateTime? Numeric(string text) => (Exact(text, DayFirst), Exact(text, MonthFirst)) switch
+    {
+        ({ } one, { } other) when one != other => throw new FormatException("day and month are ambiguous; write YYYY-MM-DD"),
+        var (one, other) => one ?? other,
+    };
+
+    private static DateTime? WithoutYear(string text, DateTime today) =>
+        Enumerable.Range(-1, YearsBackMax + 2)
+            .Select(back => Exact(string.Create(CultureInfo.InvariantCulture, $"{text} {today.Year - back}"), NamedMonths))
+            .FirstOrDefault(day => day <= today.AddDays(DaysAheadMax));
+
+    private static DateTime? Exact(string text, string[] formats) =>
+        DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var day) ? day : null;
+
+    private static DayOfWeek? WeekdayOf(string word) => Enum.GetValues<DayOfWeek>().Cast<DayOfWeek?>()
+        .FirstOrDefault(day => word.Length >= 3 && $"{day}".StartsWith(word, StringComparison.OrdinalIgnoreCase));
+
+    private static TimeSpan? ClockOf(Match found)
+    {
+        var (hour, minute, second) = (Number(found, "hour"), Number(found, "minute"), Number(found, "second"));
+        if (found.Groups["half"] is { Success: true } half)
+        {
+            if (hour is < 1 or > 12) return null;
+            hour = (hour % 12) + (half.Value is "p" or "P" ? 12 : 0);
+        }
+
+        var milliseconds = int.Parse(found.Groups["fraction"].Value.PadRight(3, '0')[..3], CultureInfo.InvariantCulture);
+        return hour < 24 && minute < 60 && second < 60 ? new TimeSpan(0, hour, minute, second, milliseconds) : null;
+    }
+
+    /// <summary>Abbreviations are not unique (IST, CST), so only those of the local zone are known.</summary>
+    private static (TimeZoneInfo Zone, bool? IsDaylight)? ZoneOf(string word, TimeZoneInfo local)
+    {
+        if (word.ToUpperInvariant() is "Z" or "UTC" or "GMT") return (TimeZoneInfo.Utc, null);
+        if (OffsetPattern().Match(word) is { Success: true } found)
+        {
+            var size = new TimeSpan(Number(found, "hour"), Number(found, "minute"), 0);
+            var offset = word.Contains('-', StringComparison.Ordinal) ? -size : size;
+            return size <= TimeSpan.FromHours(14) ? (TimeZoneInfo.CreateCustomTimeZone(word, offset, word, word), null) : null;
+        }
+
+        if (word == local.StandardName) return (local, false);
+        if (word == local.DaylightName) return (local, true);
+        return ZoneName().IsMatch(word) && TimeZoneInfo.TryFindSystemTimeZoneById(word, out var zone) ? (zone, null) : null;
+    }
+
+    private static int Number(Match found, string group) =>
+        found.Groups[group].Success ? int.Parse(found.Groups[group].Value, CultureInfo.InvariantCulture) : 0;
+
+    [GeneratedRegex(
+        @"(?:(?<=[0-9])[Tt]|(?<=^|\ )) (?<hour>[0-9]{1,2})
+          (?: :(?<minute>[0-9]{2}) (?: :(?<second>[0-9]{2}) (?:[.,](?<fraction>[0-9]+))? )? (?:\ ?(?<half>[apAP])[mM]\b)?
+            | \ ?(?<half>[apAP])[mM]\b )
+          (?![0-9:.])",
+        RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex ClockPattern();
+
+    // 10:00-11:00 is more likely a range than a time with an offset.
+    [GeneratedRegex(@"(^| )[0-9]{1,2}:[0-9]{2}-[0-9]")]
+    private static partial Regex TimeRange();
+
+    [GeneratedRegex(@"^(?:UTC|GMT)?[+-](?<hour>[0-9]{1,2})(?::?(?<minute>[0-5][0-9]))?\z")]
+    private static partial Regex OffsetPattern();
+
+    [GeneratedRegex(@"^[A-Za-z]+(/[A-Za-z][A-Za-z0-9_+-]*)+\z")]
+    private static partial Regex ZoneName();
+}
