@@ -53,8 +53,7 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
             var configuration = await CheckedConfiguration.ReadAsync(context.Host, file, places.Node, cancellationToken);
             foreach (var mistake in configuration.Mistakes)
                 _findings.Add(Finding.Bad(mistake.File == file ? "configuration" : "key", $"{mistake.Place} {mistake.Text}", "repair it, then mbr config check"));
-            foreach (var warning in configuration.Warnings)
-                _findings.Add(Finding.Warning(warning.File == file ? "configuration" : "key", $"{warning.Place} {warning.Text}", "see docs/operating/configuration.md"));
+            _findings.AddRange(configuration.Warnings.Select(warning => OfWarning(warning, file)));
             if (configuration.Mistakes.Count > 0)
                 return null;
             _findings.Add(Finding.Good("configuration", $"{file}: {Counted.Of(configuration.Nodes.Count, "node")}, digest {configuration.Digest}"));
@@ -68,6 +67,16 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
             return null;
         }
     }
+
+    /// <summary>The finding for a warning of the configuration check.</summary>
+    /// <remarks>An exclusive resource without fencing is a valid choice. It is a note here, as in <c>mbr status</c>.</remarks>
+    public static Finding OfWarning(ConfigurationRemark warning, string file) => new(
+        warning.File == file ? "configuration" : "key",
+        warning.Path.Split('.') is [var section, .., "exclusive"] && section.StartsWith("resources", StringComparison.Ordinal)
+            ? CheckState.Ok
+            : CheckState.Warning,
+        $"{warning.Place} {warning.Text}",
+        "see docs/operating/configuration.md");
 
     private async Task<MembershipClient?> DaemonAsync(CommandContext here, CancellationToken cancellationToken)
     {

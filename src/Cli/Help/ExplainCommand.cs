@@ -27,7 +27,10 @@ internal static class ExplainCommand
     {
         var word = asked.Trim('[', ']');
         var error = ErrorCatalogue.All.FirstOrDefault(entry => entry.Code.Equals(word, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{word}");
-        if (Find(ManualRow.Events, word) is { } found)
+        var found = Find(ManualRow.Events, word);
+        if (isJson && found is not null && error is not null)
+            host.Out.WriteLine(JsonText.Object(json => WriteBoth(json, error, word, found)));
+        else if (found is not null)
             Tell("event", word, found, error is null ? "" : $"\n  (the error {error.Code} is something else: mbr explain {error.Code})");
         else if (Find(ManualRow.Problems, word.Split(':')[0]) is { } problem)
             Tell("problem", word.Split(':')[0], problem, "");
@@ -60,6 +63,16 @@ internal static class ExplainCommand
         foreach (var entry in ErrorCatalogue.All)
             table.Row(new Span(entry.Code), new Span(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)), new Span(entry.Sentence));
         table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // a sentence that is left out would explain nothing
+    }
+
+    /// <summary>A number that is both an error and a log event. Scripts rely on the error's fields, so the event gets its own.</summary>
+    private static void WriteBoth(Utf8JsonWriter json, ErrorEntry error, string number, ManualRow logEvent)
+    {
+        Write(json, error);
+        json.WriteString("event", number);
+        json.WriteString("level", logEvent.Level);
+        json.WriteString("event_sentence", logEvent.Meaning);
+        json.WriteString("event_fix", logEvent.Fix);
     }
 
     private static void Write(Utf8JsonWriter json, ErrorEntry entry)
