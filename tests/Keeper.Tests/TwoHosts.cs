@@ -33,6 +33,9 @@ internal sealed partial class TwoHosts : IDisposable
     /// <summary>Runs a program on the keeper's host.</summary>
     public string Run(params string[] command) => Command.Run("ip", ["netns", "exec", Keeper, .. command]);
 
+    /// <summary>Runs code in the network namespace of the keeper's host.</summary>
+    public void OnKeeper(Action action) => _network.Within(1, action);
+
     /// <summary>Hardware address of a host.</summary>
     public string Hardware(int host) => Command.Run("ip", "netns", "exec", _network.Namespace(host), "cat", "/sys/class/net/l0/address").Trim();
 

@@ -12,6 +12,12 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
     private const long NanosecondsPerMillisecond = 1_000_000;
     private const int NamesMax = 3;
 
+    /// <summary>Older kernels round a timeout of less than one tick down to 0, which means "never".</summary>
+    private const int TimeoutMin = 10;
+
+    /// <summary>Only <see cref="LeasePage.Unlimited"/> leaves more than this.</summary>
+    private const long LimitedMax = LeasePage.Unlimited / NanosecondsPerMillisecond / 2;
+
     /// <summary>By how many starts each address is wanted: the one that is refused must not take the guard away from the other.</summary>
     private readonly Dictionary<IPAddress, int> _wanted = [];
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -44,6 +50,24 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
 
     /// <summary>The kernel lets them answer, as far as this process knows.</summary>
     public bool IsOpen => _isOpen;
+
+    /// <summary>It is open, and the kernel has the wanted addresses: only the timeout needs renewing.</summary>
+    public bool IsSettled => _isOpen && !_isChanged;
+
+    /// <summary>The tables that the kernel has.</summary>
+    public IReadOnlyList<GuardTable> Tables => _tables;
+
+    /// <summary>The timeout that the last transaction gave the lease.</summary>
+    public long CommittedMilliseconds { get; private set; }
+
+    /// <summary>Whether the lease is unlimited now, and was so at the last transaction.</summary>
+    public bool HasUnlimitedLease => CommittedMilliseconds > LimitedMax && RestMilliseconds > LimitedMax;
+
+    /// <summary>Whether the lease has become limited since the last transaction, or longer than it was then.</summary>
+    /// <remarks>
+    /// Packets must not extend an element beyond the timeout that its transaction gave it, or a saved rule set could not be loaded again.
+    /// </remarks>
+    public bool HasOutgrownTimeout => CommittedMilliseconds > LimitedMax || RestMilliseconds > CommittedMilliseconds * 1.1;
 
     /// <summary>The lease is over. The kernel closes the guard at this very moment by itself.</summary>
     public void LetGo() => _letGo = true;
@@ -91,7 +115,7 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
         var tables = _isChanged ? Change(messages) : _tables;
         var guarded = _isChanged ? [.. _wanted.Keys] : _guarded;
         // Last, because the kernel counts from the moment when it reads this.
-        var rest = RestMilliseconds;
+        var rest = RestMilliseconds is >= TimeoutMin and var enough ? enough : 0;
         foreach (var table in tables)
         {
             if (_isOpen && _tables.Contains(table)) messages.Add(table.End());
@@ -101,6 +125,7 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
         done = () =>
         {
             if (tables.Count != _tables.Count) _seen = [];
+            CommittedMilliseconds = rest;
             (_tables, _guarded, _isChanged, _isOpen) = (tables, guarded, false, rest > 0 && tables.Count > 0);
         };
         return messages.Count == 0 ? [] : GuardTable.Transaction(messages);

@@ -17,6 +17,7 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
     private readonly Lock _gate = new();
     private readonly Bell _bell = new();
     private readonly List<AddressGuard> _held = [];   // with addresses; only the thread uses it
+    private readonly Dictionary<AddressGuard, GuardRenewals> _renewals = [];   // one for each held guard
     private List<Change> _changes = [];
     private (long Breaks, AddressGuard Guard)? _latest;
     private bool _isRunning;
@@ -78,7 +79,9 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
         foreach (var change in changes)
         {
             foreach (var address in change.Addresses) change.Guard.Change(address, change.IsWanted);
-            if (!_held.Contains(change.Guard)) _held.Add(change.Guard);
+            if (_held.Contains(change.Guard)) continue;
+            _held.Add(change.Guard);
+            _renewals.Add(change.Guard, new GuardRenewals(change.Guard, say));
         }
 
         // Whoever loads rules from a file may bring back tables of another time, and take away those of now.
@@ -86,6 +89,7 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
         var isLate = changes.Count > 0 && all is null;   // then leftovers are looked for once more
         foreach (var guard in _held)
         {
+            if ((all is null || guard.IsWhole(all)) && guard.RestMilliseconds > 0 && _renewals[guard].TryRenew(filter)) continue;
             var began = TimeProvider.System.GetTimestamp();
             var errno = Renew(filter, guard, all);
             isLate |= errno == 0 && guard.RestMilliseconds > 0 && TimeProvider.System.GetElapsedTime(began) > Slack;
@@ -98,7 +102,12 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
         }
 
         foreach (var change in changes) change.Done.TrySetResult();
-        _held.RemoveAll(static guard => guard.Addresses.Count == 0);
+        foreach (var guard in _held.FindAll(static guard => guard.Addresses.Count == 0))
+        {
+            _held.Remove(guard);
+            if (_renewals.Remove(guard, out var renewals)) renewals.Dispose();
+        }
+
         return isLate;
     }
 

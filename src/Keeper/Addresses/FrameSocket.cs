@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Net;
 using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
@@ -124,21 +123,5 @@ internal sealed class FrameSocket : IDisposable
         (instruction[2], instruction[3]) = (ifSo, ifNot);
         BinaryPrimitives.WriteUInt32LittleEndian(instruction[4..], operand);
         program.AddRange(instruction);
-    }
-
-    /// <summary>A <c>sockaddr_ll</c> that names the interface and an Ethernet type; frames say the rest.</summary>
-    private sealed class LinkEndPoint(ushort protocol, int card) : EndPoint
-    {
-        private const int AddressBytes = 20;
-
-        public override AddressFamily AddressFamily => AddressFamily.Packet;
-
-        public override SocketAddress Serialize()
-        {
-            var address = new SocketAddress(AddressFamily.Packet, AddressBytes);
-            (address[2], address[3]) = ((byte)(protocol >> 8), (byte)protocol);
-            for (var i = 0; i < sizeof(int); i++) address[4 + i] = (byte)(card >> (8 * i));
-            return address;
-        }
     }
 }

@@ -12,6 +12,9 @@ namespace Membership.Keeper.Addresses;
 /// </remarks>
 internal sealed class GuardTable
 {
+    /// <summary>The index of the interface <c>lo</c> in every network namespace.</summary>
+    public const int Loopback = 1;
+
     // Numbers of linux/netfilter/nf_tables.h, here and where attributes are made.
     private const int Subsystem = 10 << 8;
     private const int NewTable = Subsystem | 0;
@@ -21,6 +24,7 @@ internal sealed class GuardTable
     private const int NewRule = Subsystem | 6;
     private const int NewSet = Subsystem | 9;
     private const int NewElement = Subsystem | 12;
+    private const int GetElement = Subsystem | 13;
     private const int DeleteElement = Subsystem | 14;
     private const int GetGeneration = Subsystem | 16;
     private const int BatchBegin = 0x10;
@@ -29,7 +33,13 @@ internal sealed class GuardTable
     private const int Nested = 0x8000;
     private const string Lease = "lease";
     private const string Addresses = "addresses";
+    private const string Tickets = "tickets";
+    private const string Renew = "renew";
     private const int BeforeAllOthers = -300;
+    private const int BeforeFirewalls = -500;   // which may drop the frames of a renewal for their addresses
+    private const int MetaProtocol = 1;
+    private const int MetaMark = 3;
+    private const int MetaInterface = 4;
     private const int Drop = 0;
     private const int Accept = 1;
     private const int ProtocolType = 10;   // as nft numbers the types of keys, for who reads the rules
@@ -48,6 +58,9 @@ internal sealed class GuardTable
     private readonly string _name;
 
     private GuardTable(Kind kind, string name) => (_kind, _name) = (kind, name);
+
+    /// <summary>The Ethernet type of the packets that it filters.</summary>
+    public ushort EtherType => _kind.Protocol;
 
     /// <summary>The tables that silence addresses of one family.</summary>
     public static IReadOnlyList<GuardTable> For(AddressFamily family, string name) =>
@@ -71,6 +84,13 @@ internal sealed class GuardTable
         var attributes = Netlink.Attributes(body[4..]).ToDictionary(static attribute => attribute.Type, static attribute => attribute.Value);
         return new FoundTable(body.Span[0], Encoding.ASCII.GetString(attributes[1].Span).TrimEnd('\0'), BinaryPrimitives.ReadUInt64BigEndian(attributes[4].Span));
     }
+
+    /// <summary>The milliseconds until an element expires, from the answer to a question about it; null if it has no timeout.</summary>
+    public static long? ReadRemaining(ReadOnlyMemory<byte> body) =>
+        Netlink.Attributes(body[4..]).Where(static attribute => attribute.Type == 3)
+            .SelectMany(static elements => Netlink.Attributes(elements.Value)).SelectMany(static element => Netlink.Attributes(element.Value))
+            .Where(static attribute => attribute.Type == 5)
+            .Select(static expiration => (long?)BinaryPrimitives.ReadInt64BigEndian(expiration.Value.Span)).FirstOrDefault();
 
     /// <summary>The table of this class that was found; null: no keeper has tables of that family.</summary>
     public static GuardTable? Of(FoundTable found) => new[] { OldPackets, OldNeighbours, NewPackets }.FirstOrDefault(kind => kind.Number == found.Family) is { } kind ? new GuardTable(kind, found.Name) : null;
@@ -98,6 +118,35 @@ internal sealed class GuardTable
     /// <summary>The lease is over. Refused when it has ended by itself: then the whole transaction fails.</summary>
     public byte[] End() => Elements(DeleteElement, Lease, [Netlink.Attribute(Nested | 1, Key(Protocol()))]);
 
+    /// <summary>Adds the chain by which frames with this mark renew the lease; see <see cref="PacketRenewal"/>.</summary>
+    public IEnumerable<byte[]> Renewals(int mark)
+    {
+        var (ticket, step) = (Payload(_kind.SourceOffset), Payload(_kind.TargetOffset));
+        byte[] Is(int number) => Compare(0, RenewalFrames.Address(_kind.AddressBytes, number));
+        return
+        [
+            Set(Tickets, 3, _kind.AddressType, _kind.AddressBytes, HasTimeouts), BaseChain(Renew, _kind.HookIn, BeforeFirewalls),
+            // meta mark != MARK accept; iif != lo accept
+            Rule(Renew, Meta(MetaMark), Compare(1, BitConverter.GetBytes(mark)), Verdict(Accept)),
+            Rule(Renew, Meta(MetaInterface), Compare(1, BitConverter.GetBytes(Loopback)), Verdict(Accept)),
+            // ip daddr STEP add @tickets { ip saddr timeout 20ms } drop
+            Rule(Renew, step, Is(RenewalFrames.Issue), ticket, Store(Tickets, 0, RenewalFrames.TicketMilliseconds), Verdict(Drop)),
+            // meta protocol != @lease drop: a lease that is over does not begin again
+            Rule(Renew, Meta(MetaProtocol), Expression("lookup", Text(1, Lease), Number(2, 1), Number(5, 1)), Verdict(Drop)),
+            // ip daddr STEP ip saddr @tickets update @lease { meta protocol timeout TIMEOUT }
+            .. RenewalFrames.Timeouts.Select((timeout, index) =>
+                Rule(Renew, step, Is(index + 1), ticket, Lookup(Tickets), Meta(MetaProtocol), Store(Lease, 1, timeout))),
+            Rule(Renew, Verdict(Drop)),
+        ];
+    }
+
+    /// <summary>Asks for the element of the lease, without a transaction; <see cref="ReadRemaining"/> reads the answer.</summary>
+    public byte[] LeaseQuestion() => Elements(GetElement, Lease, [Netlink.Attribute(Nested | 1, Key(Protocol()))]);
+
+    /// <summary>As <see cref="LeaseQuestion"/>, for a ticket.</summary>
+    public byte[] TicketQuestion(int ticket) =>
+        Elements(GetElement, Tickets, [Netlink.Attribute(Nested | 1, Key(RenewalFrames.Address(_kind.AddressBytes, ticket)))]);
+
     /// <summary>Guards these addresses too.</summary>
     public byte[] Add(IEnumerable<IPAddress> addresses) => Elements(NewElement, Addresses, Keys(addresses));
 
@@ -108,12 +157,27 @@ internal sealed class GuardTable
 
     private IEnumerable<byte[]> Chain(string name, int hook, int addressOffset) =>
     [
-        Message(NewChain, Netlink.Create, Text(3, name), Netlink.Attribute(Nested | 4, Number(1, hook), Number(2, BeforeAllOthers)), Text(7, "filter")),
+        BaseChain(name, hook, BeforeAllOthers),
         // meta protocol @lease accept
-        Rule(name, Expression("meta", Number(1, 1), Number(2, 1)), Lookup(Lease), Verdict(Accept)),
+        Rule(name, Meta(MetaProtocol), Lookup(Lease), Verdict(Accept)),
         // ip daddr @addresses drop
-        Rule(name, Expression("payload", Number(1, 1), Number(2, 1), Number(3, addressOffset), Number(4, _kind.AddressBytes)), Lookup(Addresses), Verdict(Drop)),
+        Rule(name, Payload(addressOffset), Lookup(Addresses), Verdict(Drop)),
     ];
+
+    private byte[] BaseChain(string name, int hook, int priority) =>
+        Message(NewChain, Netlink.Create, Text(3, name), Netlink.Attribute(Nested | 4, Number(1, hook), Number(2, priority)), Text(7, "filter"));
+
+    private static byte[] Meta(int key) => Expression("meta", Number(1, 1), Number(2, key));
+
+    private byte[] Payload(int addressOffset) => Expression("payload", Number(1, 1), Number(2, 1), Number(3, addressOffset), Number(4, _kind.AddressBytes));
+
+    /// <param name="relation">0: equal; 1: not equal.</param>
+    private static byte[] Compare(int relation, byte[] value) =>
+        Expression("cmp", Number(1, 1), Number(2, relation), Netlink.Attribute(Nested | 3, Netlink.Attribute(1, value)));
+
+    /// <param name="operation">0: add the element; 1: also restart its timeout if it exists.</param>
+    private static byte[] Store(string set, int operation, int milliseconds) =>
+        Expression("dynset", Text(1, set), Number(3, operation), Number(4, 1), Long(6, milliseconds));
 
     private byte[] Rule(string chain, params ReadOnlySpan<byte[]> expressions) => Message(NewRule, Netlink.Create | Netlink.Append, Text(2, chain), Netlink.Attribute(Nested | 4, expressions));
 

@@ -31,5 +31,12 @@ internal sealed class PacketFilter : IDisposable
         return null;
     }
 
+    /// <summary>The milliseconds until an element of a set expires; null if it is not there.</summary>
+    public long? Remaining(byte[] question)
+    {
+        long? remaining = null;
+        return _kernel.Exchange((_, answer) => remaining = GuardTable.ReadRemaining(answer), question) == 0 ? remaining : null;
+    }
+
     public void Dispose() => _kernel.Dispose();
 }

@@ -1,0 +1,22 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>The address of a packet socket (<c>struct sockaddr_ll</c>).</summary>
+/// <param name="protocol">The Ethernet type that the socket receives; 0 for none.</param>
+/// <param name="card">The index of the interface.</param>
+internal sealed class LinkEndPoint(ushort protocol, int card) : EndPoint
+{
+    private const int AddressBytes = 20;
+
+    public override AddressFamily AddressFamily => AddressFamily.Packet;
+
+    public override SocketAddress Serialize()
+    {
+        var address = new SocketAddress(AddressFamily.Packet, AddressBytes);
+        (address[2], address[3]) = ((byte)(protocol >> 8), (byte)protocol);
+        for (var i = 0; i < sizeof(int); i++) address[4 + i] = (byte)(card >> (8 * i));
+        return address;
+    }
+}

@@ -1,0 +1,61 @@
+using System.Buffers.Binary;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>The frames that renew a guard table from the packet path, and the timeouts that they can select.</summary>
+/// <remarks>The source address of a frame is its ticket. The target address is a step: <see cref="Issue"/>, or one of the timeouts.</remarks>
+internal static class RenewalFrames
+{
+    /// <summary>How long a ticket is valid, and so the longest delay after which a renewal still takes effect.</summary>
+    public const int TicketMilliseconds = 20;
+
+    /// <summary>The step that issues a ticket.</summary>
+    public const int Issue = 0;
+
+    private const int TimeoutMin = 20;
+    private const int TimeoutMax = 120_000;
+    private const int EthernetBytes = 14;
+    private const byte Experimental = 253;   // an IP protocol number of RFC 3692
+
+    /// <summary>In milliseconds, each a fifth longer than the one before. The step of a timeout is its index plus one.</summary>
+    public static IReadOnlyList<int> Timeouts { get; } = [.. Ladder()];
+
+    /// <summary>The step with the longest timeout within this limit; null if all are longer.</summary>
+    public static int? StepWithin(long milliseconds) => Timeouts.Count(timeout => timeout <= milliseconds) is > 0 and var step ? step : null;
+
+    /// <summary>A ticket or a step as an address that never leaves a host: in 127.0.0.0/8, or in the discard prefix 100::/64.</summary>
+    public static byte[] Address(int bytes, int number)
+    {
+        var address = new byte[bytes];
+        BinaryPrimitives.WriteInt32BigEndian(address.AsSpan(bytes - sizeof(int)), number & 0xFF_FFFF);
+        address[0] = bytes == sizeof(int) ? (byte)127 : (byte)1;
+        return address;
+    }
+
+    /// <summary>A frame for the loopback interface, just valid enough to reach the first hook of its protocol.</summary>
+    public static byte[] Frame(ushort protocol, int ticket, int step)
+    {
+        byte[] packet = protocol switch
+        {
+            0x0800 => WithChecksum([0x45, 0, 0, 20, 0, 0, 0, 0, 1, Experimental, 0, 0, .. Address(4, ticket), .. Address(4, step)]),
+            0x0806 => [0, 1, 8, 0, 6, 4, 0, 0, .. new byte[6], .. Address(4, ticket), .. new byte[6], .. Address(4, step)],
+            0x86DD => [0x60, 0, 0, 0, 0, 0, Experimental, 1, .. Address(16, ticket), .. Address(16, step)],
+            _ => throw new ArgumentOutOfRangeException(nameof(protocol), protocol, "no guard table filters this protocol"),
+        };
+        return [.. new byte[EthernetBytes - sizeof(ushort)], (byte)(protocol >> 8), (byte)protocol, .. packet];
+    }
+
+    private static IEnumerable<int> Ladder()
+    {
+        for (var timeout = TimeoutMin; timeout <= TimeoutMax; timeout += timeout / 5) yield return timeout;
+    }
+
+    private static byte[] WithChecksum(byte[] header)
+    {
+        var sum = 0;
+        for (var at = 0; at < header.Length; at += sizeof(ushort)) sum += BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(at));
+        while (sum > ushort.MaxValue) sum = (sum & ushort.MaxValue) + (sum >> 16);
+        BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(10), (ushort)~sum);
+        return header;
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using System.Net.Sockets;
+using Membership.Keeper.Addresses;
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>The lease of an address is renewed from the packet path, so that the rule set does not change.</summary>
+public class RenewalTests
+{
+    private const long Minute = 60_000;
+
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+
+    [NetworkTheory]
+    [InlineData(TwoHosts.Old)]
+    [InlineData(TwoHosts.New)]
+    public async Task An_address_outlives_its_first_timeout_without_a_transaction_and_the_saved_rules_can_be_loaded(string address)
+    {
+        using var network = new TwoHosts();
+        await using var keeper = await KeeperRun.StartAsync(network.Keeper);
+        await using var daemon = await keeper.GreetAsync();
+        var lease = TimeSpan.FromSeconds(2);
+        using var renewing = keeper.GrantAgainAndAgain(lease);
+        await daemon.StartAddressAsync(1, address);
+        await daemon.RunsAsync(1);
+
+        var (generation, since) = (Generation(network), TimeProvider.System.GetTimestamp());
+        await Eventually.HoldsAsync("a whole lease pass without a transaction", Deadline, () =>
+        {
+            if (Generation(network) is var now && now != generation) (generation, since) = (now, TimeProvider.System.GetTimestamp());
+            return TimeProvider.System.GetElapsedTime(since) > lease;
+        }, () => keeper.Log);
+
+        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(address));
+        Assert.DoesNotContain("was silent", keeper.Log, StringComparison.Ordinal);
+        network.Run("nft", "-f", await keeper.WriteAsync("saved.nft", $"flush ruleset\n{network.Run("nft", "list", "ruleset")}"));
+    }
+
+    [NetworkFact]
+    public async Task Without_the_loopback_interface_the_lease_is_renewed_by_transactions()
+    {
+        using var network = new TwoHosts();
+        network.Ip(1, "link", "set", "lo", "down");
+        await using var keeper = await KeeperRun.StartAsync(network.Keeper);
+        await using var daemon = await keeper.GreetAsync();
+        using var renewing = keeper.GrantAgainAndAgain(TimeSpan.FromSeconds(2));
+        await daemon.StartAddressAsync(1, TwoHosts.Old);
+        await daemon.RunsAsync(1);
+
+        await Eventually.HoldsAsync("a warning", Deadline, () => keeper.Log.Contains("renewed by nftables transactions", StringComparison.Ordinal));
+
+        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(TwoHosts.Old));
+        Assert.DoesNotContain("was silent", keeper.Log, StringComparison.Ordinal);
+    }
+
+    [NetworkFact]
+    public void A_renewal_ends_no_later_than_the_lease() => WithEachTable(static (filter, table, renewal) =>
+    {
+        Assert.True(SpinWait.SpinUntil(() => renewal.TryRenew(static () => 30_000, Minute), Deadline));
+
+        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, 30_000 - RenewalFrames.TicketMilliseconds);
+    });
+
+    [NetworkFact]
+    public void A_renewal_that_is_delayed_after_its_computation_has_no_effect() => WithEachTable(static (filter, table, renewal) =>
+    {
+        int? ticket = null;
+        Assert.True(SpinWait.SpinUntil(() => (ticket = renewal.TryIssue()) is not null, Deadline));
+        var late = ticket.GetValueOrDefault();
+        Assert.True(SpinWait.SpinUntil(() => filter.Remaining(table.TicketQuestion(late)) is null, Deadline));
+        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssue() is not null, Deadline));   // a later ticket does not help it
+
+        Assert.False(renewal.TryRedeem(late, RenewalFrames.Timeouts.Count));
+
+        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, Minute);
+    });
+
+    [NetworkFact]
+    public void A_renewal_does_not_reopen_a_lease_that_is_over() => WithEachTable(static (filter, table, renewal) =>
+    {
+        Assert.Equal(0, filter.Commit(GuardTable.Transaction([table.End()])));
+
+        Assert.False(renewal.TryRenew(static () => Minute, Minute));
+
+        Assert.Null(filter.Remaining(table.LeaseQuestion()));
+    });
+
+    [NetworkFact]
+    public void Frames_without_the_mark_renew_nothing() => WithEachTable(static (filter, table, _) =>
+    {
+        using var socket = new Socket(AddressFamily.Packet, SocketType.Raw, 0);
+        socket.Bind(new LinkEndPoint(protocol: 0, GuardTable.Loopback));
+
+        socket.Send(RenewalFrames.Frame(table.EtherType, ticket: 1, RenewalFrames.Issue));
+        socket.Send(RenewalFrames.Frame(table.EtherType, ticket: 1, RenewalFrames.Timeouts.Count));
+
+        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, Minute);
+    });
+
+    private static uint Generation(TwoHosts network)
+    {
+        uint generation = 0;
+        network.OnKeeper(() =>
+        {
+            using var kernel = new Netlink(Netlink.Netfilter);
+            Assert.Equal(0, kernel.Exchange((_, answer) => generation = GuardTable.ReadChanges(answer), GuardTable.ChangesQuestion()));
+        });
+        return generation;
+    }
+
+    /// <summary>Runs a test with the tables for IPv4, ARP and IPv6, each with a lease of a minute.</summary>
+    private static void WithEachTable(Action<PacketFilter, GuardTable, PacketRenewal> test)
+    {
+        using var network = new TwoHosts();
+        network.OnKeeper(() =>
+        {
+            using var filter = new PacketFilter();
+            foreach (var table in new[] { IPAddress.Any, IPAddress.IPv6Any }.SelectMany(static any => GuardTable.For(any.AddressFamily, "test")))
+            {
+                Assert.Equal(0, filter.Commit(GuardTable.Transaction([.. table.Creation(), table.Begin(Minute)])));
+                using var renewal = PacketRenewal.Install(filter, table);
+                test(filter, table, renewal);
+            }
+        });
+    }
+}
