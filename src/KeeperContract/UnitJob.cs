@@ -30,10 +30,13 @@ public static class UnitJobs
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long one command may take.</summary>
-    public static TimeSpan CommandMax { get; } = TimeSpan.FromSeconds(1);
+    /// <summary>How long one command may take. On a busy host <c>systemctl</c> needs seconds.</summary>
+    public static TimeSpan CommandMax { get; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Asks, for two seconds at most.</summary>
+    /// <summary>Whether this process runs in a unit and <c>systemctl</c> is installed. If so, a missing answer means "ask again".</summary>
+    public static bool CanAsk => OwnUnit() is not null && File.Exists(Systemctl);
+
+    /// <summary>Asks. A command that fails is repeated for two seconds; a slow one is waited for.</summary>
     /// <param name="run">Runs a program for what it prints; null: it failed, or took longer than <see cref="CommandMax"/>.</param>
     public static async Task<UnitJob> AskAsync(Func<IReadOnlyList<string>, Task<string?>> run)
     {

@@ -49,6 +49,25 @@ public class KeptWatchdogTests
         await watchdog.StarvesAsync();
     }
 
+    [SystemdFact]
+    public async Task Systemd_is_asked_again_until_it_confirms_that_it_keeps_the_watchdog()
+    {
+        using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
+        await using var keeper = await StartUnitAsync(systemd);
+        var watchdog = new WatchdogFile(keeper);
+        await using var daemon = await keeper.ReachAsync();
+        void Run(params string[] command) => Command.Run(systemd.Through[0], [.. systemd.Through[1..], .. command]);
+        Run("mount", "--bind", "/bin/false", "/usr/bin/systemctl");   // only in the mount namespace of this systemd
+
+        var unanswered = await daemon.GuardAsync(watchdog.Path, isTrusted: true);
+        Run("umount", "--lazy", "/usr/bin/systemctl");
+
+        Assert.Equal(0, unanswered.WatchdogMs);
+        Assert.Contains("is asked again", unanswered.Reason, StringComparison.Ordinal);
+        await daemon.SeeAsync<KeeperEvent.Guarded>(static told => told.WatchdogMs == 10_000);
+        Assert.Equal(0, systemd.Say("stop", Unit).Code);
+    }
+
     private static async Task<KeeperRun> StartUnitAsync(PrivateSystemd systemd)
     {
         var keeper = await KeeperRun.StartAsync(through: systemd.Through, isWatched: true);

@@ -25,30 +25,32 @@ internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>
         return at < 0 ? null : FirstPassed + at;
     }
 
-    /// <summary>True: it is kept from now on. Systemd says nothing when it refuses, so it is asked.</summary>
-    public Task<bool> KeepAsync(int descriptor) => SendAsync($"FDSTORE=1\nFDNAME={Name}\nFDPOLL=0", [descriptor], 1);
+    /// <summary>Whether it is kept from now on; null if systemd has not answered. systemd does not report a refusal, so it is asked.</summary>
+    public Task<bool?> KeepAsync(int descriptor) => SendAsync($"FDSTORE=1\nFDNAME={Name}\nFDPOLL=0", [descriptor], 1);
 
     /// <summary>True: it is not kept any more.</summary>
-    public Task<bool> ReleaseAsync() => SendAsync($"FDSTOREREMOVE=1\nFDNAME={Name}", [], 0);
+    public async Task<bool> ReleaseAsync() => await SendAsync($"FDSTOREREMOVE=1\nFDNAME={Name}", [], 0) is true;
 
-    private async Task<bool> SendAsync(string words, int[] descriptors, int kept)
+    private async Task<bool?> SendAsync(string words, int[] descriptors, int kept)
     {
         try
         {
             using var socket = manager.Connect();
-            if (socket is null) return false;
+            if (socket is null || !UnitJobs.CanAsk) return false;
             PassedDescriptors.Send((int)socket.Handle, Encoding.UTF8.GetBytes(words), descriptors);
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            return false;
+            return null;   // its queue may be full
         }
 
-        for (var since = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(since) < AnswerMax; await Task.Delay(AskAgain))
+        for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(AskAgain))
         {
-            if (await count() == kept.ToString(CultureInfo.InvariantCulture)) return true;
+            // Only the answer to a late question is a refusal: an early one may describe the time before the message.
+            var isLate = TimeProvider.System.GetElapsedTime(since) >= AnswerMax;
+            var answer = await count();
+            if (answer == kept.ToString(CultureInfo.InvariantCulture)) return true;
+            if (isLate) return answer is null ? null : false;
         }
-
-        return false;
     }
 }

@@ -24,6 +24,12 @@ internal interface IWatchdog
     /// <summary>Its time as read back from the driver; null: that does not say it.</summary>
     TimeSpan? Time { get; }
 
+    /// <summary>How long before the timeout the driver takes a first action, such as a kernel panic; zero if it takes none.</summary>
+    TimeSpan Pretimeout { get; }
+
+    /// <summary>Asks the driver to take no action before the timeout. <see cref="Pretimeout"/> shows whether it has agreed.</summary>
+    void DisablePretimeout();
+
     /// <summary>Asks for another time. The driver may refuse it (false), or take the next one that it can.</summary>
     bool Ask(TimeSpan time);
 

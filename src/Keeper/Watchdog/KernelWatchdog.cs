@@ -9,9 +9,8 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     private const nuint GetSupport = 0x80285700;
     private const nuint SetTimeout = 0xC0045706;
     private const nuint GetTimeout = 0x80045707;
-
-    private const uint StopsOnlyWhenTold = 0x0100;   // WDIOF_MAGICCLOSE
-    private const uint AlarmOnly = 0x0400;           // WDIOF_ALARMONLY
+    private const nuint SetPretimeout = 0xC0045708;
+    private const nuint GetPretimeout = 0x80045709;
 
     private const int IdentityBytes = 32;
 
@@ -34,13 +33,22 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         }
     }
 
+    public TimeSpan Pretimeout
+    {
+        get
+        {
+            int seconds;
+            return Control(Descriptor, GetPretimeout, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
+        }
+    }
+
     /// <summary>Takes over what was opened.</summary>
     /// <exception cref="ResourceException">It is no watchdog; it is closed.</exception>
     public static KernelWatchdog Of(int descriptor)
     {
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
         Support support;
-        if (Control(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, Read(support, IsEndless(path)));
+        if (Control(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, Read(support, path));
         var errno = Posix.Errno;
         _ = Posix.Close(descriptor);
         throw new ResourceException($"{path} is no watchdog: {Posix.Describe(errno)}");
@@ -52,6 +60,12 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         return Control(Descriptor, SetTimeout, &seconds) == 0;
     }
 
+    public void DisablePretimeout()
+    {
+        var seconds = 0;
+        _ = Control(Descriptor, SetPretimeout, &seconds);
+    }
+
     public bool Feed() => Write(Food);
 
     public void Disarm()
@@ -60,19 +74,11 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         _ = Posix.Close(Descriptor);
     }
 
-    private static WatchdogTraits Read(Support support, bool isEndless)
+    private static WatchdogTraits Read(Support support, string path)
     {
         var identity = new ReadOnlySpan<byte>(support.Identity, IdentityBytes);
         var end = identity.IndexOf((byte)0);
-        return new WatchdogTraits(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), (support.Options & AlarmOnly) != 0, (support.Options & StopsOnlyWhenTold) != 0, isEndless);
-    }
-
-    /// <summary>The first watchdog has two names.</summary>
-    private static bool IsEndless(string path)
-    {
-        var name = Path.GetFileName(path);
-        var file = $"/sys/class/watchdog/{(name == "watchdog" ? "watchdog0" : name)}/nowayout";
-        return File.Exists(file) && File.ReadAllText(file).Trim() == "1";
+        return new WatchdogDrivers("/sys").TraitsOf(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
     }
 
     private bool Write(byte what) => Posix.Write(Descriptor, &what, 1) == 1;

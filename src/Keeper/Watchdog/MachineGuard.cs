@@ -16,16 +16,13 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
 
     private static readonly TimeSpan TryAgain = TimeSpan.FromSeconds(1);
 
-    /// <summary>What drivers are asked for, until one of these is taken. Some know only certain times.</summary>
-    private static readonly int[] Seconds = [10, 11, 12, 15, 16, 20, 30, 32, 60, 64, 120, 128, 180, 240, 255];
-
     /// <summary>Whoever has it may speak to the device, and waits for nothing else.</summary>
     private readonly Lock _gate = new();
     private readonly Bell _armedNow = new();
     private IWatchdog? _armed;
 
     private string? _device;   // of the armed one; of the task that follows orders, like the next one
-    private bool _isKept;
+    private bool? _isKept = false;   // null: systemd was asked to keep it and has not answered
     private long _proofMs;
     private string _said = Unguarded;   // most machines have none, which is nothing to tell in each connection
     private volatile bool _isLeaving;   // what is armed now nobody would feed
@@ -67,9 +64,9 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         _newer.TrySetResult();
         await _following;
         if (_armed is not { } armed) return;
-        if (_isClean() && (isForGood || !_isKept))
+        if (_isClean() && (isForGood || _isKept is false))
         {
-            if (_isKept) await store.ReleaseAsync();   // one that is still kept stops when systemd is done with this unit
+            if (_isKept is not false) await store.ReleaseAsync();   // one that is still kept stops when systemd is done with this unit
             Disarm();
         }
         else if (isForGood) log.Say($"{_device} stays armed, because something is left here that must never run twice: this machine is reset in {armed.Time?.TotalSeconds} s");
@@ -81,6 +78,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         {
             var earlier = ArmedWatchdog.Read(stateFile);
             (_armed, _device, _isKept) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the watchdog of the keeper before this one", true);
+            WatchdogTimeout.Repair(_armed);
             if (earlier is { IsProof: true }) Prove(_armed.Time);
             log.Say($"goes on feeding {_device}");
         }
@@ -135,17 +133,17 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         try
         {
             var armed = _armed ?? Arm(device);
-            var time = armed.Time;
-            if ((time is null || time < WatchdogProof.TimeMin) && !armed.Traits.IsEndless)
+            var (time, grace) = (armed.Time, WatchdogTimeout.Grace(armed));
+            if ((grace is null || grace < WatchdogProof.TimeMin) && !armed.Traits.IsEndless)
             {
+                if (_isKept is not false && !await store.ReleaseAsync()) throw new ResourceException($"{device} stays armed: systemd has not released it yet");
                 Disarm();   // it would reset the machine while a keeper is started anew
                 return (new KeeperEvent.Guarded(0, $"{device} ({armed.Traits.Identity}) is not used: it cannot wait for {WatchdogProof.TimeMin.TotalSeconds} s, as a keeper that is started anew may need"), true);
             }
 
-            _isKept = _isKept || await store.KeepAsync(armed.Descriptor);
-            var objection = WatchdogProof.Objection(armed.Traits, time, _isKept, await pausedBy(), order.IsTrusted);
+            var (objection, isFinal) = await ObjectionAsync(armed, grace, order.IsTrusted);
             Remember(device, objection is null);
-            return (new KeeperEvent.Guarded(objection is null ? MillisecondsOf(time) : 0, WatchdogProof.Describe(device, armed.Traits, time, objection)), true);
+            return (new KeeperEvent.Guarded(objection is null ? MillisecondsOf(time) : 0, WatchdogProof.Describe(device, armed.Traits, time, objection)), isFinal);
         }
         catch (ResourceException e)
         {
@@ -158,12 +156,27 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         }
     }
 
+    /// <summary>Why the watchdog is no proof; null if it is one. Not final while a question about the host is unanswered.</summary>
+    private async Task<(string? Objection, bool IsFinal)> ObjectionAsync(IWatchdog armed, TimeSpan? grace, bool isTrusted)
+    {
+        if (_isKept is not true) _isKept = await store.KeepAsync(armed.Descriptor);
+        if (_isKept is not { } isKept) return ("systemd has not confirmed yet that it keeps the device open, and is asked again", false);
+        try
+        {
+            return (WatchdogProof.Objection(armed.Traits, grace, isKept, isKept && !isTrusted ? await pausedBy() : null, isTrusted), true);
+        }
+        catch (ResourceException unanswered)
+        {
+            return (unanswered.Message, false);
+        }
+    }
+
     /// <summary>Disarms the one that is not wanted any more; returns why that cannot be now.</summary>
     private async Task<string?> WhyArmedAsync(IWatchdog armed)
     {
         if (armed.Traits.IsEndless) return $"{_device} is fed until this machine is started anew: its driver never stops it (nowayout)";
         if (!_isClean()) return $"{_device} stays armed until nothing is left here that must never run twice";
-        if (_isKept && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd does not say that it has let it go";
+        if (_isKept is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd does not say that it has let it go";
         Disarm();
         return null;
     }
@@ -171,11 +184,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
     private IWatchdog Arm(string device)
     {
         var armed = watchdogs.Open(device);
-        foreach (var seconds in Seconds)
-        {
-            if (armed.Ask(TimeSpan.FromSeconds(seconds)) && armed.Time >= WatchdogProof.TimeMin) break;
-        }
-
+        WatchdogTimeout.Set(armed);
         (_device, _isKept) = (device, false);
         Remember(device, isProof: false);
         Volatile.Write(ref _armed, armed);

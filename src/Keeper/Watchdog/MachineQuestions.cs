@@ -12,12 +12,14 @@ internal sealed class MachineQuestions(string pipe, Children children)
     public Task<string?> KeptDescriptorsAsync() => UnitJobs.PropertyAsync("NFileDescriptorStore", AskAsync);
 
     /// <summary>What can pause this machine, as <c>kvm</c>; null: it is no virtual one.</summary>
+    /// <exception cref="ResourceException">There was no answer; ask again.</exception>
     public async Task<string?> PausedByAsync()
     {
         // It fails where it finds nothing, and says so.
         var said = await AskAsync(["/bin/sh", "-c", "systemd-detect-virt --vm 2>/dev/null || :"]);
         return said?.Trim() switch
         {
+            null => throw new ResourceException("systemd-detect-virt has not answered yet, and is asked again"),
             "none" => null,
             { Length: > 0 } hypervisor => hypervisor,
             _ => "systemd-detect-virt does not say whether it is a virtual one",

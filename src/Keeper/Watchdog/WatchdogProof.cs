@@ -9,7 +9,7 @@ internal static class WatchdogProof
     public static readonly TimeSpan TimeMin = TimeSpan.FromSeconds(10);
 
     /// <summary>What speaks against it, for the operator; null: nothing.</summary>
-    /// <param name="time">As its driver says; null: it does not.</param>
+    /// <param name="time">From a feed to its first action, as its driver reports; null: it does not.</param>
     /// <param name="isKept">The service manager keeps it open while no keeper is there.</param>
     /// <param name="pausedBy">What can pause this machine and its watchdog together; null: nothing.</param>
     /// <param name="isTrusted">The configuration says that it counts all the same, where it is of the kernel alone or the machine can be paused.</param>

@@ -1,0 +1,77 @@
+using Membership.Keeper.Watchdog;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Drivers that differ from the usual watchdog: a pretimeout as with hpwdt, and ipmi_watchdog.</summary>
+public sealed class WatchdogDriverTests : IDisposable
+{
+    private const uint MagicClose = 0x0100;
+
+    private readonly string _sysfs = Directory.CreateTempSubdirectory("sysfs").FullName;
+
+    [Theory]
+    [InlineData("pretimeout", new[] { "no-pretimeout", "time 10" })]
+    [InlineData("fixed-pretimeout", new[] { "no-pretimeout", "time 20" })]
+    public async Task A_pretimeout_is_disabled_or_added_to_the_timeout(string trait, string[] settings)
+    {
+        await using var keeper = await KeeperRun.StartAsync(isWatched: true);
+        await using var daemon = await keeper.GreetAsync();
+        var watchdog = new WatchdogFile(keeper, $"hpwdt 1 {trait}");
+
+        await daemon.GuardAsync(watchdog.Path);
+
+        await watchdog.IsFedAsync();
+        Assert.Equal(settings, watchdog.Lines.Skip(1).Where(static line => !line.StartsWith("fed ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_watchdog_whose_pretimeout_leaves_too_little_time_is_disarmed()
+    {
+        await using var keeper = await KeeperRun.StartAsync(isWatched: true);
+        await using var daemon = await keeper.GreetAsync();
+        var watchdog = new WatchdogFile(keeper, "hpwdt 1000 fixed-pretimeout");
+        await File.AppendAllTextAsync(watchdog.Path, "time 15\n");
+
+        Assert.Equal(0, (await daemon.GuardAsync(watchdog.Path)).WatchdogMs);
+
+        Assert.True(watchdog.IsDisarmed);
+    }
+
+    [Theory]
+    [InlineData("reset", "N", true, false)]
+    [InlineData("power_cycle", "Y", true, true)]
+    [InlineData("power_off", "N", true, false)]
+    [InlineData("none", "N", false, false)]
+    [InlineData(null, "N", false, false)]
+    public void The_ipmi_watchdog_is_judged_by_its_module_parameters(string? action, string nowayout, bool isProof, bool isEndless)
+    {
+        if (action is not null) Write("module/ipmi_watchdog/parameters/action", action);
+        Write("module/ipmi_watchdog/parameters/nowayout", nowayout);
+        Write("class/watchdog/watchdog0/nowayout", "1");
+
+        var traits = new WatchdogDrivers(_sysfs).TraitsOf("IPMI", options: 0, "/dev/watchdog");
+
+        Assert.Equal(isProof, WatchdogProof.Objection(traits, WatchdogProof.TimeMin, isKept: true, pausedBy: null, isTrusted: false) is null);
+        Assert.Equal(isEndless, traits.IsEndless);
+    }
+
+    [Theory]
+    [InlineData("iTCO_wdt", true)]
+    [InlineData("SBC60xx", false)]
+    public void Nowayout_is_read_only_from_the_entry_of_the_same_driver(string identity, bool isEndless)
+    {
+        Write("class/watchdog/watchdog0/identity", "iTCO_wdt");
+        Write("class/watchdog/watchdog0/nowayout", "1");
+
+        Assert.Equal(isEndless, new WatchdogDrivers(_sysfs).TraitsOf(identity, MagicClose, "/dev/watchdog").IsEndless);
+    }
+
+    public void Dispose() => Directory.Delete(_sysfs, recursive: true);
+
+    private void Write(string file, string value)
+    {
+        var path = Path.Combine(_sysfs, file);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // every file is in a folder
+        File.WriteAllText(path, value + "\n");
+    }
+}
