@@ -40,6 +40,39 @@ public class DropInTests
         });
     }
 
+    [SystemdTheory]
+    [InlineData("After=membershipd.service", "db.service after membershipd.service")]
+    [InlineData("After=multi-user.target", "db.service after multi-user.target after membershipd.service")]
+    [InlineData(@"After=my\x2dapp.service", @"db.service after my\x2dapp.service after multi-user.target after membershipd.service")]
+    public async Task A_unit_that_starts_after_the_daemon_is_reported_and_not_ordered_before_it(string order, string chain)
+    {
+        const string Service = "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n";
+        using var systemd = await PrivateSystemd.StartAsync("db.service", $"[Unit]\n{order}\n{Service}");
+        systemd.Describe("membershipd.service", Service);
+        systemd.Describe("web.service", Service);
+        systemd.Describe(@"my\x2dapp.service", $"[Unit]\nAfter=multi-user.target\n{Service}");
+        systemd.Describe("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // ordered after it only implicitly
+        Assert.Equal(0, systemd.Say("start", "multi-user.target").Code);
+        await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
+        await using var daemon = await keeper.GreetAsync();
+        string Show(string unit, string property) => systemd.Say("show", $"--property={property}", "--value", unit).Output.Trim();
+
+        await daemon.LookAsync(1, Db, new KeeperCommand.Seek("web", "systemd", """{"unit":"web.service"}"""));
+
+        await Eventually.HoldsAsync("a warning", Deadline, () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync("both drop-ins", Deadline, () => Show("db", "Restart") == "no" && Show("web", "Restart") == "no");
+        Assert.DoesNotContain("membershipd.service", Show("db", "Before"), StringComparison.Ordinal);
+        Assert.Contains("membershipd.service", Show("web", "Before"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_order_is_unknown_if_systemd_does_not_answer_one_of_the_queries()
+    {
+        var answers = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
+
+        Assert.Null(await Resources.UnitOrder.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(answers.Dequeue())));
+    }
+
     [SystemdFact]
     public async Task At_a_shutdown_a_unit_waits_for_the_daemon_and_ends_when_the_daemon_stops_it()
     {

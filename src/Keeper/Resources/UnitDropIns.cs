@@ -12,6 +12,9 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
 
     private static readonly TimeSpan CommandMax = TimeSpan.FromSeconds(30);
 
+    /// <summary>An operator may change the order of units at any time, for example by enabling the daemon.</summary>
+    private static readonly TimeSpan CheckOrderAgain = TimeSpan.FromMinutes(1);
+
     /// <summary>Drop-ins of all folders are read in the order of their names: this one comes last.</summary>
     private readonly string _name = $"zz{Tail(directory.Replace('/', '-'))}.conf";
 
@@ -19,6 +22,8 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
     private SortedSet<string> _before = new(StringComparer.Ordinal);
     private bool _isFirst = true;
     private bool _mustReload;
+    private long? _orderedAt;   // when systemd last reported the order of the units; null: it did not answer
+    private HashSet<string> _unordered = [];   // the warnings that were logged
 
     /// <summary>From now on these units are the cluster's, and no others.</summary>
     /// <param name="units">As the configuration of this machine has them, and what runs. One is given up only when it is missing twice: what is just between the two is in neither.</param>
@@ -27,7 +32,8 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         var now = new SortedSet<string>(units.Where(IsName), StringComparer.Ordinal);
         SortedSet<string> wanted = new(now.Union(_before), StringComparer.Ordinal);
         _before = now;
-        if (!_isFirst && !_mustReload && wanted.SetEquals(_told)) return;
+        var isOrdered = wanted.Count == 0 || (_orderedAt is { } at && TimeProvider.System.GetElapsedTime(at) < CheckOrderAgain);
+        if (!_isFirst && !_mustReload && isOrdered && wanted.SetEquals(_told)) return;
         try
         {
             using var answers = new AnswerPipe(Path.Combine(directory, "units.answer"));
@@ -44,7 +50,7 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
             if (_isFirst) log.Say($"systemd cannot be told which units the cluster runs, and starts them again by itself as their files say: {e.Message}");
-            (_isFirst, _told) = (false, wanted);
+            (_isFirst, _told, _orderedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
 
@@ -88,29 +94,45 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         }
 
         if (wanted.Count == 0) return isChanged;
-        var known = UnitText.Read(await AskAsync(answers, ["show", "--property=Id,After,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
+        var order = await UnitOrder.ReadAsync(wanted, Daemon, units => AskAsync(answers, ["show", "--property=Id,After", "--", .. units]));
+        _orderedAt = order is null ? null : TimeProvider.System.GetTimestamp();
+        if (order is not null) WarnOfUnordered(wanted, order);
+        var known = UnitText.Read(await AskAsync(answers, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(folder, $"{unit}.d", _name);
-            var text = TextFor(unit, properties.GetValueOrDefault("After", "").Split(' '));
+            if (order is null && File.Exists(path)) continue;   // an unknown order changes nothing; systemd is asked again
+            var text = TextFor(unit, hasOrder: order is not null && order.PathFrom(unit) is null);
             if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // the line above gave it one
                 await File.WriteAllTextAsync(path, text);
                 isChanged = true;
             }
-            else isChanged |= !properties.GetValueOrDefault("DropInPaths", "").Contains(_name, StringComparison.Ordinal);
+            else isChanged |= properties.ContainsKey("Id") && !properties.GetValueOrDefault("DropInPaths", "").Contains(_name, StringComparison.Ordinal);
         }
 
         return isChanged;
     }
 
-    /// <param name="after">What the unit waits for: who asks to start after the daemon cannot end after it.</param>
-    private static string TextFor(string unit, string[] after)
+    private void WarnOfUnordered(SortedSet<string> units, UnitOrder order)
     {
-        var hasOrder = unit != Daemon && !after.Contains(Daemon);
+        HashSet<string> warnings =
+        [
+            .. units.Select(order.PathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
+                $"unit {path[0]} cannot be ordered before {Daemon}, because it starts after it ({string.Join(" after ", path)}). "
+                + "At a shutdown systemd stops it before the cluster does, outside the order of the resources. Remove that After= from the unit"),
+        ];
+        foreach (var warning in warnings.Except(_unordered)) log.Say(warning);
+        _unordered = warnings;
+    }
+
+    /// <param name="hasOrder">False for a unit that starts after the daemon. The order would be a cycle, and systemd would drop one of its jobs.</param>
+    private static string TextFor(string unit, bool hasOrder)
+    {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
-            + (hasOrder ? $"[Unit]\nBefore={Daemon}\n" : "")
+            + "[Unit]\nCollectMode=inactive\n"   // systemd must not forget a failed stop
+            + (hasOrder ? $"Before={Daemon}\n" : "")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
     }
 

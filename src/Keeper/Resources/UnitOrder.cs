@@ -1,0 +1,55 @@
+namespace Membership.Keeper.Resources;
+
+/// <summary>systemd's start order around some units: which of them start after a given unit, directly or through others.</summary>
+/// <remarks>
+/// The property <c>After</c> also lists the implicit dependencies: a target is ordered after the units that it wants, and after
+/// every loaded unit that names it in <c>Before=</c>.
+/// </remarks>
+internal sealed class UnitOrder
+{
+    /// <summary>Most units of a host are ordered before these, so the search skips them if the other unit is ordered after them.</summary>
+    private static readonly string[] EarlyBoot = ["sysinit.target", "basic.target"];
+
+    private readonly Dictionary<string, string[]> _after = [];
+    private readonly string _other;
+
+    private UnitOrder(string other) => _other = other;
+
+    /// <summary>Asks systemd, with one query per level of dependencies. Null if it did not answer one of them.</summary>
+    /// <param name="other">The unit that <see cref="PathFrom"/> looks for.</param>
+    /// <param name="show">Returns the output of <c>systemctl show --property=Id,After</c> for some units; null if that failed.</param>
+    public static async Task<UnitOrder?> ReadAsync(IEnumerable<string> units, string other, Func<IReadOnlyList<string>, Task<string?>> show)
+    {
+        var order = new UnitOrder(other);
+        for (List<string> level = [.. units.Append(other).Distinct()]; level.Count > 0;)
+        {
+            if (await show(level) is not { } text) return null;
+            foreach (var (unit, properties) in level.Zip(UnitText.Read(text, level.Count)))
+            {
+                if (!properties.ContainsKey("Id")) return null;
+                order._after[unit] = [.. properties.GetValueOrDefault("After", "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Unquote)];
+            }
+
+            var skipped = EarlyBoot.Intersect(order._after[other]);
+            level = [.. level.Where(unit => unit != other).SelectMany(unit => order._after[unit]).Except(order._after.Keys).Except(skipped)];
+        }
+
+        return order;
+    }
+
+    /// <summary>The shortest chain from this unit to the other one, each ordered after the next; null if there is none.</summary>
+    public IReadOnlyList<string>? PathFrom(string unit)
+    {
+        HashSet<string> seen = [unit];
+        for (Queue<string[]> paths = new([[unit]]); paths.TryDequeue(out var path);)
+        {
+            if (path[^1] == _other) return path;
+            foreach (var next in _after.GetValueOrDefault(path[^1], []).Where(seen.Add)) paths.Enqueue([.. path, next]);
+        }
+
+        return null;
+    }
+
+    /// <summary>systemctl quotes a name that contains a backslash, and doubles the backslash.</summary>
+    private static string Unquote(string name) => name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name;
+}
