@@ -15,7 +15,11 @@ internal sealed partial class Holding
     /// <summary>Reasons may have times and numbers in them: another one for the same trouble is told no sooner than this.</summary>
     private static readonly TimeSpan ToldAgainAfter = TimeSpan.FromSeconds(10);
 
+    private readonly TaskCompletionSource _stuck = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _toldAt;
+
+    /// <summary>Completes when a stop has failed for the first time. The stop is retried after that.</summary>
+    public Task Stuck => _stuck.Task;
 
     /// <summary>What is wrong with it, and a sentence; null: it is as its state says.</summary>
     public (HeldTrouble Kind, string Reason)? Trouble { get; private set; }
@@ -66,5 +70,6 @@ internal sealed partial class Holding
         if (Trouble is { } known && known.Kind == kind && (known.Reason == reason || TimeProvider.System.GetElapsedTime(_toldAt) < ToldAgainAfter)) return;
         (Trouble, _toldAt) = ((kind, reason), TimeProvider.System.GetTimestamp());
         _changed(this);
+        if (kind is HeldTrouble.Stuck) _stuck.TrySetResult();
     }
 }

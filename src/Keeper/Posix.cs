@@ -8,6 +8,8 @@ internal static unsafe partial class Posix
 {
     public const int SignalKill = 9;
     public const int SignalTerminate = 15;
+    public const int SignalContinue = 18;
+    public const int SignalStop = 19;
 
     public const int ReadOnly = 0;
     public const int ReadWrite = 2;

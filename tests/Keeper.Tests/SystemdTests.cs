@@ -75,7 +75,7 @@ public class SystemdTests
     [SystemdFact]
     public async Task What_a_script_has_handed_over_to_systemd_is_killed_with_the_lease_and_does_not_wait_for_its_stop()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sleep 60\nTimeoutStopSec=60\n");
+        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/usr/bin/tail --pid=$MAINPID --sleep-interval=0.1 -f /dev/null\nTimeoutStopSec=60\n");
         systemd.Write("web", """
             #!/bin/sh
             case "$1" in

@@ -10,6 +10,9 @@ internal sealed class ServiceResource : IResource
     /// <summary>A stop that comes after the time for it is over has this long to tidy up behind what was killed.</summary>
     private static readonly TimeSpan TidyLimit = TimeSpan.FromSeconds(10);
 
+    /// <summary>A stop that was cut short gets twice the time in its next attempt, up to this limit.</summary>
+    private static readonly TimeSpan TidyLimitMax = TimeSpan.FromMinutes(10);
+
     private static readonly TimeSpan StopAgain = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan HurryAfter = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(1);
@@ -25,6 +28,9 @@ internal sealed class ServiceResource : IResource
     private readonly Action<string> _say;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _letGo = new();
+    private readonly UnitStop _units;
+    private TimeSpan _tidyLimit = TidyLimit;
+    private bool _wasStopKilled;   // its last stop command, by a signal
     private ServiceOutput? _output;   // there before anything runs
     private Task _starting = Task.CompletedTask;
     private Task<bool>? _finding;
@@ -41,6 +47,8 @@ internal sealed class ServiceResource : IResource
     {
         (_service, _times, _group, _children, _open, _say) = (service, times, group, children, open, say);
         (_environment, _family) = (ProgramEnvironment.Of(service.Environment, mark), new ProcessFamily(mark, leader: null, group));
+        _units = new UnitStop(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
+        if (service is SystemdService unit) _units.Add(unit.Unit);
     }
 
     public TimeSpan? CheckInterval => TimeSpan.FromMilliseconds(_times.CheckIntervalMs);
@@ -61,6 +69,7 @@ internal sealed class ServiceResource : IResource
         if (before.State == ServiceState.Unknown) throw new ResourceException($"{_service.Name} {before.Said}");
         if (_letGo.IsCancellationRequested) throw new ResourceException("the lease ended before it could be started");
         _isBegun = true;
+        _units.Begin();
         if (before.State == ServiceState.Running)
         {
             _say($"{_service.Name} runs already; from now on the cluster stops it too");
@@ -161,6 +170,7 @@ internal sealed class ServiceResource : IResource
             if (IsOver()) KillAll();             // before systemd is asked, which may not answer
             await FindUnitOnceAsync(CancellationToken.None);
             if (_finding is null) await FindUnitOnceAsync(CancellationToken.None);   // the question that was under way was killed with all else
+            if (!IsOver()) await _units.PrepareAsync();
             await StopsAsync();
             for (var isSure = false; await RemainsEndAsync(IsOver) && !isSure;)
             {
@@ -183,15 +193,15 @@ internal sealed class ServiceResource : IResource
     /// <summary>Systemd calls a unit stopped or failed while something of it still runs that it could not kill, or was told to leave alone. False: nothing does.</summary>
     private async Task<bool> UnitEndsAsync(Func<bool> isOver)
     {
-        if (_unit is not { HasSomebody: true } unit) return false;
-        ProcessFamily.Signal(unit.Keys(), Posix.SignalTerminate);
-        while (unit.HasSomebody)
+        List<ControlGroup> groups = [.. _units.Groups.Where(static group => group.HasSomebody)];
+        ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalTerminate);
+        while (groups.Exists(static group => group.HasSomebody))
         {
-            if (isOver()) ProcessFamily.Signal(unit.Keys(), Posix.SignalKill);
+            if (isOver()) ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalKill);
             await Task.Delay(KillAgain);
         }
 
-        return true;
+        return groups.Count > 0;
     }
 
     public void LetGo()
@@ -211,7 +221,7 @@ internal sealed class ServiceResource : IResource
     private void KillGroups()
     {
         if (_group is not null) ProcessFamily.Signal(_group.Keys(), Posix.SignalKill);
-        if (_unit is { } unit) ProcessFamily.Signal(unit.Keys(), Posix.SignalKill);
+        _units.Halt();
     }
 
     private async Task FindUnitOnceAsync(CancellationToken cancellationToken)
@@ -232,8 +242,9 @@ internal sealed class ServiceResource : IResource
         if (Path.GetExtension(place) == ".service" && ControlGroup.Named(place) is { } unit && unit.Processes().Count > 0)
         {
             (_unit, _service) = (unit, _service.BySystemd([]));
+            var isKnown = await _units.LearnAsync(name, cancellationToken) is not null;
             if (_letGo.IsCancellationRequested) KillGroups();
-            return true;
+            return isKnown;
         }
 
         return await FindPartsAsync([.. said.GetValueOrDefault("ConsistsOf", "").Split(' ').Where(static part => part.EndsWith(".service", StringComparison.Ordinal))], cancellationToken);
@@ -247,7 +258,11 @@ internal sealed class ServiceResource : IResource
         if (how is not { IsSuccess: true }) return false;
         string[] running = [.. parts.Zip(UnitText.Read(text, parts.Length)).Where(static part => SystemdService.IsUp(part.Second.GetValueOrDefault("ActiveState", ""))).Select(static part => part.First)];
         if (running.Length > 0) _service = _service.BySystemd(running);
-        return true;
+        if (_service.StopAtOnce is null) return true;   // the script itself stops it
+        // All parts, not only the running ones: a restarted keeper may find them stopping, or failed in their stop.
+        var isKnown = true;
+        foreach (var part in parts) isKnown &= await _units.LearnAsync(part, cancellationToken) is not null;
+        return isKnown;
     }
 
     /// <summary>Of a script whose unit is masked: Debian's functions for init scripts end it at once then, with exit code 0 whatever it was asked.</summary>
@@ -266,16 +281,30 @@ internal sealed class ServiceResource : IResource
     /// <summary>Stops it once. False: it still runs, and there is time to try again.</summary>
     private async Task<bool> TryStopAsync(bool isOver, TimeSpan left)
     {
-        if (isOver) KillAll();
+        if (isOver)
+        {
+            KillAll();
+            await _units.ForceAsync();
+        }
+
         var (process, stopping) = Run(_service.Stop, Output.Log.Path);
-        var hurrying = HurryAsync(stopping);
         if (isOver) await ForceAsync(stopping);
-        else await EndsAsync(stopping, left);
-        await hurrying;
+        else await Task.WhenAll(HurryAsync(stopping), EndsAsync(stopping, left));
         var hasEnded = stopping.IsCompleted;
-        if (!hasEnded && isOver) Kill(process);
+        if (!hasEnded && isOver)
+        {
+            Kill(process);
+            if (_tidyLimit * 2 <= TidyLimitMax) _tidyLimit *= 2;
+        }
+
+        if (hasEnded && WasCutShort(await stopping, isOver)) return false;
         var answer = hasEnded ? await AskAsync(CancellationToken.None) : new ServiceAnswer(ServiceState.Running, "does not stop");
-        if (answer.State == ServiceState.Stopped) return true;
+        if (answer.State == ServiceState.Stopped)
+        {
+            if (await DoubtAsync() is not { } doubt) return true;
+            return isOver ? throw new ResourceException(doubt) : false;
+        }
+
         var isMasked = hasEnded && answer.State == ServiceState.Running && !_service.KnowsItsEnd && await AskIfMaskedAsync(CancellationToken.None);
         // Its script does nothing any more. What has processes ends with them, and they are ended next; a mounted disk is still there.
         if (isMasked && (HasSomebody || _hadSomebody)) return true;
@@ -283,21 +312,51 @@ internal sealed class ServiceResource : IResource
         throw new ResourceException(isMasked ? $"{_service.Name} does not stop what it has started: {MaskedSentence}" : $"{_service.Name} {answer.Said}, though it was stopped{Output.Log.LastWords}");
     }
 
+    /// <summary>Whether a stop command must be repeated whatever the status says, because it may have done only half of its work.</summary>
+    private bool WasCutShort(ExitStatus how, bool wasForced)
+    {
+        // Repeated only once: a script that ends its service with killall may kill itself every time.
+        var isFirstKill = how.ExitCode is null && !_wasStopKilled;
+        var hasLeaseEnded = !wasForced && _letGo.IsCancellationRequested;
+        _wasStopKilled = how.ExitCode is null && !hasLeaseEnded;
+        return isFirstKill || hasLeaseEnded;
+    }
+
+    /// <summary>Why a unit that is down does not count as stopped; null if it does. For a script, its own status decides.</summary>
+    private async Task<string?> DoubtAsync()
+    {
+        if (!_service.KnowsItsEnd) return null;
+        await FindUnitOnceAsync(CancellationToken.None);
+        return _finding is null ? $"systemd does not report which units belong to {_service.Name}" : await _units.DoubtAsync();
+    }
+
     /// <summary>At a shutdown systemd lets a unit of the cluster wait for the end of the daemon, which waits for the end of the unit.</summary>
     private async Task HurryAsync(Task stopping)
     {
-        if (_service.StopAtOnce is not { } atOnce || await Task.WhenAny(stopping, Task.Delay(HurryAfter)) == stopping) return;
-        if ((await AskAsync(CancellationToken.None)).Waits) _ = Run(atOnce, Output.Log.Path);   // the first command ends with it
+        if (_service.StopAtOnce is not null && await Task.WhenAny(stopping, Task.Delay(HurryAfter)) != stopping) await SkipQueueAsync();
+    }
+
+    private async Task SkipQueueAsync()
+    {
+        // The first stop command ends together with this one.
+        if (_service.StopAtOnce is { } atOnce && (await AskAsync(CancellationToken.None)).Waits) _ = Run(atOnce, Output.Log.Path);
     }
 
     /// <summary>Kills what a manager runs until that has obeyed: before it knows of the stop it may start anew what was killed.</summary>
     private async Task ForceAsync(Task stopping)
     {
         var since = TimeProvider.System.GetTimestamp();
-        while (!stopping.IsCompleted && TimeProvider.System.GetElapsedTime(since) < TidyLimit)
+        var isHurried = false;
+        while (!stopping.IsCompleted && TimeProvider.System.GetElapsedTime(since) < _tidyLimit)
         {
-            if (_service.Kill is { } kill) await Task.WhenAny(Run(kill, Output.Log.Path).Ended, stopping);
-            await Task.WhenAny(stopping, Task.Delay(KillAgain));
+            await _units.ForceAsync();
+            if (!isHurried && TimeProvider.System.GetElapsedTime(since) >= HurryAfter)
+            {
+                isHurried = true;
+                await SkipQueueAsync();
+            }
+
+            await Task.WhenAny(stopping, Task.Delay(isHurried ? HurryAfter : KillAgain));
         }
     }
 

@@ -1,0 +1,103 @@
+using System.Globalization;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>What systemd reports about one unit: where its workload runs, and whether a stop has provably ended it.</summary>
+/// <remarks>Every verdict follows from the report alone, so a restarted keeper reaches the same one.</remarks>
+internal sealed class UnitReport
+{
+    /// <summary>With this variable in <c>Environment=</c>, a unit overrides <see cref="HasExternalWorkload"/>.</summary>
+    private const string Workload = "MEMBERSHIP_WORKLOAD";
+
+    private const string Properties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
+        + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
+        + "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic";
+
+    private const int Exited = 1;   // CLD_EXITED
+
+    private readonly Dictionary<string, string> _values;
+    private readonly IReadOnlyList<UnitCommand> _start;
+    private readonly IReadOnlyList<UnitCommand> _stop;
+    private readonly IReadOnlyList<UnitCommand> _cleanup;
+
+    /// <param name="text">The output of <see cref="Query"/>.</param>
+    public UnitReport(string text)
+    {
+        _values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
+            .DistinctBy(static pair => pair[0]).ToDictionary(static pair => pair[0], static pair => pair[1]);
+        (_start, _stop, _cleanup) = (UnitCommand.Read(text, "ExecStart"), UnitCommand.Read(text, "ExecStop"), UnitCommand.Read(text, "ExecStopPost"));
+    }
+
+    public string State => Text("ActiveState");
+
+    public bool IsDown => State is "inactive" or "failed";
+
+    public bool IsStopping => State == "deactivating";
+
+    public bool HasJob => Text("Job") is not ("" or "0");
+
+    /// <summary>The path of its cgroup; empty if it has none.</summary>
+    public string Group => Text("ControlGroup");
+
+    /// <summary>The ID of its main process; 0 if there is none.</summary>
+    public int MainProcess => (int)Number("MainPID");
+
+    /// <summary>The ID of the running <c>ExecStop=</c>, <c>ExecStopPost=</c> or <c>umount</c>; 0 if there is none.</summary>
+    public int StopProcess => IsStopping ? (int)Number("ControlPID") : 0;
+
+    /// <summary>Whether the workload may outlive the unit's processes, as a container, a guest or a mount does.</summary>
+    public bool HasExternalWorkload => Declares("external") || (!Declares("internal") && (HasNoMainProcess || CallsManager));
+
+    /// <summary>Whether the unit has a stop command that a SIGKILL for all its processes must not end or skip.</summary>
+    public bool NeedsStopCommands => !Declares("internal") && _stop.Concat(_cleanup).Any(static command => !command.OnlySignals);
+
+    /// <summary>Whether only its main process can end the external workload, by forwarding systemd's SIGTERM.</summary>
+    public bool NeedsTermination => HasExternalWorkload && !HasNoMainProcess && !NeedsStopCommands;
+
+    private bool CallsManager => _start.Concat(StopCommands).Any(static command => command.CallsManager);
+
+    private IReadOnlyList<UnitCommand> StopCommands => _stop.Count > 0 ? _stop : _cleanup;
+
+    private bool HasNoMainProcess =>
+        Text("RemainAfterExit") == "yes"
+        && (Text("Type") == "oneshot" || Number("ExecMainPID") == 0 || (HasMainExitedFirst && Number("ExecMainStatus") == 0));
+
+    /// <summary>The main process exited while the unit was active, and not as a result of the stop.</summary>
+    private bool HasMainExitedFirst =>
+        Number("ExecMainCode") == Exited
+        && (State == "active" || Number("ExecMainExitTimestampMonotonic") <= Number("ActiveExitTimestampMonotonic"));
+
+    private bool HasStarted => Number("ActiveEnterTimestampMonotonic") >= Number("InactiveExitTimestampMonotonic");
+
+    private bool WasKilled => Text("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
+
+    /// <summary>The command that asks for a report.</summary>
+    public static IReadOnlyList<string> Query(string unit) => [SystemdService.Program, "show", $"--property={Properties}", "--", unit];
+
+    /// <summary>Why the workload of a unit that is down may still run; null if it has ended.</summary>
+    /// <remarks>Stopping a failed unit runs no command, so the verdict stands until the unit is started or reset.</remarks>
+    /// <param name="since">CLOCK_MONOTONIC microseconds. An earlier failure belongs to an earlier start.</param>
+    /// <param name="wasStartInterrupted">The stop was requested while the unit was still starting.</param>
+    public string? Doubt(long since, bool wasStartInterrupted)
+    {
+        if (State != "failed" || !HasExternalWorkload || Number("InactiveEnterTimestampMonotonic") < since) return null;
+        if (StopCommands.Count == 0) return WasKilled && !HasNoMainProcess ? "it was killed and has no ExecStop" : null;
+        if (Text("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
+
+        // systemd skips ExecStop when a start fails or the main process exits with an error. The program has then reported the end itself.
+        var hasEndedItself = HasStarted ? HasMainExitedFirst && Number("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
+        var (stop, cleanup) = hasEndedItself
+            ? (_stop.Where(static command => command.HasRun), _cleanup.Where(static command => command.HasRun))
+            : (_stop, _cleanup);
+        return Failure("ExecStop", stop) ?? Failure("ExecStopPost", cleanup);
+    }
+
+    private static string? Failure(string setting, IEnumerable<UnitCommand> commands) =>
+        commands.FirstOrDefault(static command => !command.HasSucceeded) is { } failed ? $"its {setting} {failed.Outcome}" : null;
+
+    private bool Declares(string place) => Text("Environment").Split(' ').Contains($"{Workload}={place}");
+
+    private string Text(string property) => _values.GetValueOrDefault(property, "");
+
+    private long Number(string property) => long.TryParse(Text(property), CultureInfo.InvariantCulture, out var number) ? number : 0;
+}
