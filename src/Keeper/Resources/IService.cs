@@ -63,4 +63,8 @@ internal interface IService
 
     /// <summary>Understands what <see cref="Status"/> said.</summary>
     ServiceAnswer Read(ExitStatus how, string text);
+
+    /// <summary>Decides whether the service is stopped, after its stop command has exited.</summary>
+    /// <param name="ask">Calls <see cref="Status"/>.</param>
+    Task<ServiceAnswer> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceAnswer>> ask) => ask();
 }

@@ -218,6 +218,10 @@ internal sealed class IpResource : IResource
         {
             _ended.TrySetResult($"{_address} was given back: {e.Message}");
         }
+        catch (Exception e)
+        {
+            _ended.TrySetResult($"{_address} was given back after an unexpected exception in the keeper; please report it: {e}");
+        }
     }
 
     private async Task WatchCardAsync(NetworkCard card)

@@ -22,6 +22,8 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
         "process" => new ProcessResource(ProcessSettings.Parse(record.Settings), Mark(record), ControlGroup.Find(record.Group), children, () => Open(record)),
         "ip" => CreateAddress(record, text => log.Say($"{record.Name}: {text}")),
         "systemd" when SystemdSettings.Parse(record.Settings) is var settings => CreateService(record, new SystemdService(settings), settings),
+        "script" when ScriptSettings.Parse(record.Settings) is { Monitor: false } settings =>
+            new UnmonitoredResource(CreateService(record, new ScriptService(settings), settings), record.State is HeldState.Starting),
         "script" when ScriptSettings.Parse(record.Settings) is var settings => CreateService(record, new ScriptService(settings), settings),
         "hook" => new HookResource(HookSettings.Parse(record.Settings), Mark(record), record.State is not HeldState.Starting, children, () => Open(record), text => log.Say($"{record.Name}: {text}")),
         _ => throw new ResourceException($"this keeper knows no resource of type {record.Type}; it knows: systemd, script, process, ip, hook"),

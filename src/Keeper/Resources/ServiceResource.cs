@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Processes;
+using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
@@ -36,6 +37,7 @@ internal sealed class ServiceResource : IResource
     private Task<bool>? _finding;
     private volatile ControlGroup? _unit;   // in which systemd has it; null: it does not
     private bool _isBegun;
+    private bool _ranBeforeStart;
     private bool _hadSomebody;   // at some time since this keeper has it
     private int? _restarts;   // by its own manager, as it said last
 
@@ -72,6 +74,7 @@ internal sealed class ServiceResource : IResource
         _units.Begin();
         if (before.State == ServiceState.Running)
         {
+            _ranBeforeStart = true;
             _say($"{_service.Name} runs already; from now on the cluster stops it too");
             await FindUnitOnceAsync(cancellationToken);
             return;
@@ -99,7 +102,7 @@ internal sealed class ServiceResource : IResource
         try
         {
             _output = _open();
-            _ = FindUnitOnceAsync(CancellationToken.None);   // the next check waits for it
+            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding the unit of an adopted service");   // the next check waits for it
         }
         catch (ResourceException e)
         {
@@ -208,7 +211,8 @@ internal sealed class ServiceResource : IResource
     {
         // At one blow, but once: its stop, which follows, runs in that group too.
         if (_letGo.IsCancellationRequested) return;
-        _ = _letGo.CancelAsync();   // who waits goes on in a thread of his own, not in the one that watches the lease
+        // Waiters continue on other threads, not on the one that watches the lease.
+        _letGo.CancelAsync().LogOnFailure("cancelling the commands of a service");
         KillGroups();
     }
 
@@ -298,7 +302,9 @@ internal sealed class ServiceResource : IResource
         }
 
         if (hasEnded && WasCutShort(await stopping, isOver)) return false;
-        var answer = hasEnded ? await AskAsync(CancellationToken.None) : new ServiceAnswer(ServiceState.Running, "does not stop");
+        var answer = hasEnded
+            ? await _service.ConfirmStopAsync(new StopAttempt(await stopping, isOver, _ranBeforeStart), () => AskAsync(CancellationToken.None))
+            : new ServiceAnswer(ServiceState.Running, "does not stop");
         if (answer.State == ServiceState.Stopped)
         {
             if (await DoubtAsync() is not { } doubt) return true;

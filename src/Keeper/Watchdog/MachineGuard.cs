@@ -54,6 +54,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         _newer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var (earlier, newer) = (_following, _newer.Task);
         _following = Task.Run(() => FollowAsync(earlier, order, tell, newer));   // systemd and the driver take their time
+        _following.StopOnFailure("arming the watchdog");
     }
 
     /// <summary>This keeper ends. With nothing left that must never run twice the watchdog is disarmed, unless the next keeper takes it over.</summary>
