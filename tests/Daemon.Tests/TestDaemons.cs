@@ -18,6 +18,7 @@ using Membership.Daemon.Views;
 using Membership.Grpc.Server;
 using Membership.Grpc.Unix;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Proto = Membership.V1;
 
@@ -35,6 +36,9 @@ internal sealed class TestDaemons : IAsyncDisposable
 
     /// <summary>In the order of their ids, from 1.</summary>
     public TestDaemon[] All { get; private set; }
+
+    /// <summary>Unexpected exceptions of all nodes. Disposing throws for those that the test has not declared.</summary>
+    public UnexpectedErrors Errors { get; } = new();
 
     public TestDaemon this[int index] => All[index];
 
@@ -60,7 +64,7 @@ internal sealed class TestDaemons : IAsyncDisposable
             await TestDaemon.WriteKeysAsync(Path.Combine(daemons._directory.FullName, "k"), $"1 active {TestDaemon.Secret("k")}");
             var result = ConfigurationReader.ReadFile(file, $"n{id}");
             var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
-            list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1], Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, memberships));
+            list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1], Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, memberships));
         }
         daemons.All = [.. list];
         foreach (var daemon in daemons.All) await daemon.UntilMembersAsync(count);
@@ -77,6 +81,8 @@ internal sealed class TestDaemons : IAsyncDisposable
         {
             _directory.Delete(true);
         }
+
+        Errors.ThrowIfAny();
     }
 }
 
@@ -86,7 +92,8 @@ internal sealed class TestDaemon : IAsyncDisposable
     private readonly CancellationTokenSource _leaving = new();
     private readonly CancellationTokenSource _ends = new();
     private readonly ViewHistory _views = new();
-    private TestDaemon() => Verdicts = new QuorumHistory(_views);
+    private readonly UnexpectedErrors _errors;
+    private TestDaemon(UnexpectedErrors errors) => (_errors, Verdicts) = (errors, new QuorumHistory(_views));
     private readonly GroupLog _log = new();
     private StateDirectory _state = null!;   // these are set by StartAsync
     private LaneDoor _lanes = null!;
@@ -122,10 +129,10 @@ internal sealed class TestDaemon : IAsyncDisposable
     /// <summary>A connection of its own.</summary>
     public GrpcChannel Connect() => UnixChannel.Open(Socket, maxReceiveBytes: 64 * 1024 * 1024);
 
-    public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory, TimeProvider time, int? memberships = null)
+    public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory, TimeProvider time, UnexpectedErrors errors, int? memberships = null)
     {
         Directory.CreateDirectory(directory);
-        var daemon = new TestDaemon { Id = self.Id.Value, File = configuration.File, Socket = Path.Combine(directory, "api.sock") };
+        var daemon = new TestDaemon(errors) { Id = self.Id.Value, File = configuration.File, Socket = Path.Combine(directory, "api.sock") };
         daemon._state = StateDirectory.Open(Path.Combine(directory, "state"), acceptNewIdentity: false);
         var boot = new BootId(self.Id.Value, (ulong)Random.Shared.NextInt64());
         var states = new NodeStates(self.Id);
@@ -152,7 +159,7 @@ internal sealed class TestDaemon : IAsyncDisposable
             daemon.Host, current, kept, protoQuorum, daemon.Reload, () => daemon.AskedToLeave.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
         daemon._stalls = daemon.Groups.WatchStallsAsync(daemon._ends.Token);
         daemon._server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = daemon.Socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
+            new GrpcServerSettings { SocketPath = daemon.Socket, LoggerFactory = DefectLog.Create(errors), Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
             map =>
             {
                 map.MapGrpcService(daemon.Groups);
@@ -193,6 +200,7 @@ internal sealed class TestDaemon : IAsyncDisposable
         await _server.DisposeAsync();
         await _lanes.DisposeAsync();
         await Host.DisposeAsync();
+        await DefectLog.InspectExitAsync(Host, _errors);
         _state.Dispose();
         _leaving.Dispose();
         _ends.Dispose();

@@ -175,8 +175,10 @@ internal sealed partial class DocumentMachines : IDisposable
                 foreach (var line in File.ReadLines(log)) _output($"{name} {Path.GetFileName(log)}: {line}");
         }
 
+        var logged = _names.SelectMany(name => Lines(name, "/var/lib/log")).ToList();
         Network.Dispose();
         Directory.Delete(_top, recursive: true);
+        UnexpectedErrors.ThrowIfAnyIn(logged);
     }
 
     /// <summary>What the packages of the old programs put beside /usr, and what they do when they are installed.</summary>

@@ -57,7 +57,7 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     {
         var words = command.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal("membershipd", words[0]);
-        _services.Add(machine, DaemonProcess.Start(NamespaceOf(machine), words.AsSpan(1)));
+        _services.Add(machine, DaemonProcess.StartProgram(DaemonProgram.Daemon, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
     }
 
     private async Task RunAsync(string machine, string script, bool isEventual)

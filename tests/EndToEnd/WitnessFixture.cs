@@ -55,7 +55,7 @@ internal sealed class WitnessFixture : IDisposable
     private string ConfigurationPath => Path.Combine(_cluster.Folder, "witness.yaml");
 
     /// <summary>Starts it.</summary>
-    public void Start() => _runs.Add(DaemonProcess.Start(_cluster.Network.Namespace(Host),
+    public void Start() => _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Host), _cluster.Errors,
         "--witness", "--config", ConfigurationPath, "--state-dir", Path.Combine(_cluster.Folder, "witness-state")));
 
     /// <inheritdoc/>

@@ -34,6 +34,9 @@ internal sealed class KeeperRun : IAsyncDisposable
 
     public LeasePage Lease { get; }
 
+    /// <summary>Unexpected exceptions in the keeper's log. Disposing throws for those that the test has not declared.</summary>
+    public UnexpectedErrors Errors { get; } = new();
+
     /// <summary>Of the keeper started last.</summary>
     public int Id => _processes[^1].Id;
 
@@ -89,6 +92,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         var process = new Process { StartInfo = Start(_through, _program, ["--dir", Directory, .. arguments]) };
         process.ErrorDataReceived += (_, line) =>
         {
+            if (line.Data is not null) Errors.Inspect(line.Data);
             lock (_log) _log.AppendLine(line.Data);
         };
         process.Start();
@@ -194,6 +198,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         File.Delete(KeeperDirectory.Commands(Directory));
         if (_isSmall) Command.Run("umount", Directory);
         System.IO.Directory.Delete(Directory, recursive: true);
+        Errors.ThrowIfAny();
     }
 
     private static string[] Words(string program, string[] arguments)

@@ -59,7 +59,7 @@ public sealed class ClusterNode : IDisposable
     public void Start(params ReadOnlySpan<string> moreArguments)
     {
         if (IsRunning) throw new InvalidOperationException($"{Name} runs already");
-        _runs.Add(DaemonProcess.Start(_cluster.Network.Namespace(Id),
+        _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Id), _cluster.Errors,
             ["--config", ConfigurationPath, "--node", Name, "--state-dir", StateDirectory, "--socket", SocketPath, .. moreArguments]));
     }
 

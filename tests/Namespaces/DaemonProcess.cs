@@ -5,18 +5,28 @@ namespace Membership.Namespaces;
 /// <summary>One run of <c>membershipd</c>: its process id, its log and how it ended.</summary>
 public sealed class DaemonProcess : IDisposable
 {
+    /// <summary>How long to wait for the end of the log. A keeper that the daemon started keeps the pipe open.</summary>
+    private static readonly TimeSpan LogEndMax = TimeSpan.FromMilliseconds(200);
+
     private readonly Process _process;
     private readonly List<(TimeSpan At, string Text)> _lines = [];
     private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly TaskCompletionSource _logEnded = new();
+    private readonly UnexpectedErrors _errors;
+    private readonly bool _ownsErrors;
     private bool _paused;
+    private bool _isDisposed;
 
-    private DaemonProcess(Process process) => _process = process;
+    private DaemonProcess(Process process, UnexpectedErrors? errors) => (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
 
     /// <summary>Starts the daemon inside a namespace, or in this one when <paramref name="networkNamespace"/> is null.</summary>
-    public static DaemonProcess Start(string? networkNamespace, params ReadOnlySpan<string> arguments) => StartProgram(DaemonProgram.Daemon, networkNamespace, arguments);
+    /// <remarks>Disposing it throws if it has logged an unexpected exception.</remarks>
+    public static DaemonProcess Start(string? networkNamespace, params ReadOnlySpan<string> arguments) =>
+        StartProgram(DaemonProgram.Daemon, networkNamespace, errors: null, arguments);
 
     /// <summary>Starts the daemon of another build.</summary>
-    public static DaemonProcess StartProgram(string program, string? networkNamespace, params ReadOnlySpan<string> arguments)
+    /// <param name="errors">Collects its unexpected exceptions for the caller to check; null: disposing the process checks them.</param>
+    public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrors? errors, params ReadOnlySpan<string> arguments)
     {
         var start = new ProcessStartInfo(networkNamespace is null ? program : "ip")
         {
@@ -30,9 +40,13 @@ public sealed class DaemonProcess : IDisposable
             foreach (var part in new[] { "netns", "exec", networkNamespace, program }) start.ArgumentList.Add(part);
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
         var process = new Process { StartInfo = start };
-        var daemon = new DaemonProcess(process);
+        var daemon = new DaemonProcess(process, errors);
         process.OutputDataReceived += (_, line) => daemon.Keep(line.Data);
-        process.ErrorDataReceived += (_, line) => daemon.Keep(line.Data);
+        process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data is null) daemon._logEnded.TrySetResult();
+            daemon.Keep(line.Data);
+        };
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
@@ -114,7 +128,7 @@ public sealed class DaemonProcess : IDisposable
     }
 
     /// <summary>Ends the process if it still runs, and waits until it is gone.</summary>
-    public void Dispose()
+    public void Stop()
     {
         if (IsRunning)
         {
@@ -123,12 +137,23 @@ public sealed class DaemonProcess : IDisposable
         }
 
         _process.WaitForExit(int.MaxValue);   // without a limit it would wait for the end of its output too, which a keeper that it started still has
+    }
+
+    /// <summary>Stops the process and reads the rest of its log.</summary>
+    public void Dispose()
+    {
+        if (_isDisposed) return;
+        _isDisposed = true;
+        Stop();
+        _logEnded.Task.Wait(LogEndMax);
         _process.Dispose();
+        if (_ownsErrors) _errors.ThrowIfAny();
     }
 
     private void Keep(string? line)
     {
         if (line is null) return;
+        _errors.Inspect(line);
         lock (_lines) _lines.Add((Stopwatch.GetElapsedTime(_started), line));
     }
 }

@@ -23,6 +23,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     private readonly string _head;
     private readonly string _moreConfiguration;
     private readonly DaemonProcess?[] _daemons;
+    private readonly List<DaemonProcess> _runs = [];
     private readonly NodeApi?[] _apis;
     private IssuedCertificate? _authority;
 
@@ -65,6 +66,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>Further arguments of a node's daemon.</summary>
     public Func<int, IReadOnlyList<string>> MoreArguments { get; init; } = static _ => [];
 
+    /// <summary>Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.</summary>
+    public UnexpectedErrors Errors { get; } = new();
+
     /// <summary>Port for clients of other machines.</summary>
     public int ApiPort => _port + 1;
 
@@ -98,8 +102,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
     {
         var state = Path.Combine(Folder, $"state{node}");
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        _daemons[node] = DaemonProcess.StartProgram(
-            Program, null, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state, "--socket", Socket(node), .. MoreArguments(node)]);
+        var daemon = _daemons[node] = DaemonProcess.StartProgram(
+            Program, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state, "--socket", Socket(node), .. MoreArguments(node)]);
+        lock (_runs) _runs.Add(daemon);
     }
 
     /// <summary>Starts all nodes and waits until they are one quorate view.</summary>
@@ -112,7 +117,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>SIGKILL.</summary>
     public void Kill(int node)
     {
-        _daemons[node]?.Dispose();
+        _daemons[node]?.Stop();
         _daemons[node] = null;
     }
 
@@ -138,11 +143,14 @@ public sealed class LoopbackCluster : IAsyncDisposable
         {
             foreach (var api in _apis) api?.Dispose();
             for (var node = 1; node <= _nodes; node++) Kill(node);
+            foreach (var run in _runs) run.Dispose();
         }
         finally
         {
             if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // disposing again does nothing
         }
+
+        Errors.ThrowIfAny();
         return ValueTask.CompletedTask;
     }
 

@@ -24,6 +24,9 @@ public sealed class NamespaceCluster : IAsyncDisposable
     /// <summary>What was asked for.</summary>
     public ClusterPlan Plan { get; }
 
+    /// <summary>Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.</summary>
+    public UnexpectedErrors Errors { get; } = new();
+
     /// <summary>The wires.</summary>
     public VirtualNetwork Network { get; }
 
@@ -104,6 +107,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
 
     /// <summary>Ends all daemons and removes network and files. One part that fails does not keep the others from being removed.</summary>
     /// <exception cref="AggregateException">Something is left behind.</exception>
+    /// <exception cref="InvalidOperationException">A daemon has logged an unexpected exception.</exception>
     public async ValueTask DisposeAsync()
     {
         var problems = new List<Exception>();
@@ -119,6 +123,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         Try(Network.Dispose);
         Try(() => Directory.Delete(Folder, recursive: true));
         if (problems.Count > 0) throw new AggregateException("the cluster could not be removed completely", problems);
+        Errors.ThrowIfAny();
 
         async ValueTask TryAsync(Func<ValueTask> part)
         {

@@ -103,7 +103,9 @@ internal sealed partial class DocumentMachines : IDisposable
     {
         foreach (var file in Directory.EnumerateFiles(_top, "*.pid", SearchOption.AllDirectories))
             Kill(file);
+        var logged = Directory.EnumerateFiles(_top, "log", SearchOption.AllDirectories).SelectMany(File.ReadLines).ToList();
         Directory.Delete(_top, recursive: true);
+        Namespaces.UnexpectedErrors.ThrowIfAnyIn(logged);
     }
 
     private static void Kill(string pidFile)

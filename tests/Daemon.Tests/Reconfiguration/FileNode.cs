@@ -9,6 +9,7 @@ using Membership.Daemon.Tests.Access;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.Quorum;
 
@@ -78,11 +79,12 @@ internal sealed class FileNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Host.Leave();
-        await Host.Completion;
+        var exit = await Host.Completion;
         await _ends.CancelAsync();
         await Task.WhenAll(_loops);
         await Host.DisposeAsync();
         _state.Dispose();
         _ends.Dispose();
+        UnexpectedErrors.ThrowIfAnyIn([exit.Message]);
     }
 }

@@ -18,6 +18,7 @@ using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Grpc.Unix;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Microsoft.Extensions.Logging.Abstractions;
 using Proto = Membership.V1;
@@ -37,6 +38,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     private StateDirectory _state = null!;   // all six set by InitializeAsync
     private RingHost _host = null!;
     private CancellationTokenSource _leaving = null!;
+    private readonly UnexpectedErrors _errors = new();
     private MembershipApi _api = null!;
     private GrpcServer _server = null!;
     private GrpcChannel _channel = null!;
@@ -72,7 +74,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var socket = Path.Combine(_directory.FullName, "api.sock");
         var settings = new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
         _server = await GrpcServer.StartAsync(
-            settings,
+            settings with { LoggerFactory = DefectLog.Create(_errors) },
             map =>
             {
                 map.MapGrpcService(_api);
@@ -92,6 +94,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         _state.Dispose();
         _leaving.Dispose();
         _directory.Delete(true);
+        await DefectLog.InspectExitAsync(_host, _errors);
+        _errors.ThrowIfAny();
     }
 
     [Fact]

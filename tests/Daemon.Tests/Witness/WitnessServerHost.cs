@@ -33,6 +33,9 @@ internal sealed class WitnessServerHost : IAsyncDisposable
 
     public int Port { get; }
 
+    /// <summary>Disposing throws for unexpected exceptions that the test has not declared.</summary>
+    public required UnexpectedErrors Errors { get; init; }
+
     public static async Task<WitnessServerHost> StartAsync(params WitnessedCluster[] clusters)
     {
         var folder = Directory.CreateTempSubdirectory("witness-server.").FullName;
@@ -45,13 +48,15 @@ internal sealed class WitnessServerHost : IAsyncDisposable
         var loop = new WitnessLoop(store, new MonotonicClock(), NullLogger.Instance);
         var ends = new CancellationTokenSource();
         var running = loop.RunAsync(ends.Token);
+        var errors = new UnexpectedErrors();
         var settings = new GrpcServerSettings
         {
+            LoggerFactory = DefectLog.Create(errors),
             Tls = new TlsListener(configuration.Listen, TlsCredentials.Load(files)),
             Options = new GrpcServerOptions { MaxReceiveBytes = WitnessCodec.MessageBytesMax },
         };
         var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, new RefusalLog(NullLogger.Instance))), CancellationToken.None);
-        return new WitnessServerHost(store, running, server, folder, authority, ends);
+        return new WitnessServerHost(store, running, server, folder, authority, ends) { Errors = errors };
     }
 
     /// <summary>What was kept of a cluster cannot be read any more.</summary>
@@ -110,6 +115,7 @@ internal sealed class WitnessServerHost : IAsyncDisposable
         _store.Dispose();
         _authority.Dispose();
         Directory.Delete(_folder, recursive: true);
+        Errors.ThrowIfAny();
     }
 
     private static TlsFiles Files(string folder, string name) => new()

@@ -107,5 +107,6 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
         _ends.Dispose();
         _authority.Dispose();
         _directory.Delete(recursive: true);
+        if (Host is not null) UnexpectedErrors.ThrowIfAnyIn([(await Host.Completion).Message]);
     }
 }

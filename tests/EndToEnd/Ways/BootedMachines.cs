@@ -121,15 +121,18 @@ internal sealed class BootedMachines : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        List<string> log = [];
         foreach (var name in Names)
         {
             await PowerOffAsync(name);
+            log.AddRange(Console(name).Split('\n'));
             _output($"---- {name} ----\n{Console(name)}");
             Command.Run("umount", Disk(name));
         }
 
         Network.Dispose();
         Directory.Delete(_top, recursive: true);
+        UnexpectedErrors.ThrowIfAnyIn(log);
     }
 
     /// <summary>A machine that boots has only the addresses of its own. Those that its keeper had added stay in the namespace, unless it saw the cables go before it was killed.</summary>

@@ -1,0 +1,77 @@
+using System.Text.RegularExpressions;
+
+namespace Membership.Namespaces;
+
+/// <summary>Collects the log lines in which a daemon, witness or keeper reports an unexpected exception, and fails the test for them.</summary>
+/// <remarks>Each harness feeds one with everything its programs log, and calls <see cref="ThrowIfAny"/> when it is disposed. Any thread.</remarks>
+public sealed partial class UnexpectedErrors
+{
+    private const int LinesShown = 20;
+
+    private readonly Lock _gate = new();
+    private readonly List<string> _lines = [];
+    private readonly List<string> _declared = [];
+
+    /// <summary>Whether the line reports an unexpected exception, in any log format.</summary>
+    public static bool IsReportedIn(string line) => Report().IsMatch(line) || (StackFrame().IsMatch(line) && !BelowWarning().IsMatch(line));
+
+    /// <summary>Checks a log that is complete already.</summary>
+    /// <exception cref="InvalidOperationException">It reports an unexpected exception.</exception>
+    public static void ThrowIfAnyIn(IEnumerable<string> log)
+    {
+        var errors = new UnexpectedErrors();
+        foreach (var line in log) errors.Inspect(line);
+        errors.ThrowIfAny();
+    }
+
+    /// <summary>Declares an exception that the test provokes on purpose. The test then fails unless such a line is logged.</summary>
+    /// <param name="text">Part of the line that reports it, for example the exception's type.</param>
+    public void Expect(string text)
+    {
+        lock (_gate) _declared.Add(text);
+    }
+
+    /// <summary>Takes one line of a log. The further lines of a stack trace are added to the report before them.</summary>
+    public void Inspect(string line)
+    {
+        lock (_gate)
+        {
+            if (_lines.Count > 0 && Continuation().IsMatch(line)) _lines[^1] += $"\n{line}";
+            else if (IsReportedIn(line)) _lines.Add(line);
+        }
+    }
+
+    /// <summary>Fails for what was logged and not declared, or declared and not logged, since the last call.</summary>
+    /// <exception cref="InvalidOperationException">There is such a line.</exception>
+    public void ThrowIfAny()
+    {
+        List<string> problems;
+        lock (_gate)
+        {
+            problems =
+            [
+                .. _lines.Where(line => !_declared.Exists(text => line.Contains(text, StringComparison.Ordinal)))
+                    .Select(static line => $"A program logged an unexpected exception: {line}"),
+                .. _declared.Where(text => !_lines.Exists(line => line.Contains(text, StringComparison.Ordinal)))
+                    .Select(static text => $"No program logged the exception that the test declared: {text}"),
+            ];
+            _lines.Clear();
+            _declared.Clear();
+        }
+
+        if (problems.Count > 0) throw new InvalidOperationException(string.Join('\n', problems.Take(LinesShown)));
+    }
+
+    [GeneratedRegex(@"\[6900\]|""EventId"":6900\b|Unhandled exception|please report", RegexOptions.IgnoreCase)]
+    private static partial Regex Report();
+
+    [GeneratedRegex(@"\s\sat (Membership|System|Microsoft|Grpc|Google)\.[^\s(]+\(")]
+    private static partial Regex StackFrame();
+
+    // At these levels the platform logs exceptions of ordinary events, such as a connection that the client reset.
+    [GeneratedRegex(@"^(\S+ )?(trce|dbug|info): |^<[67]>|""LogLevel"":""(Trace|Debug|Information)""")]
+    private static partial Regex BelowWarning();
+
+    [GeneratedRegex(@"^(\s+(at |--->)|[\w.]+Exception\b)")]
+    private static partial Regex Continuation();
+}
