@@ -66,6 +66,9 @@ public enum LockAnswer
 
     /// <summary>The number names another lock of the session.</summary>
     NumberInUse,
+
+    /// <summary>The request does not fit into one message of the ring.</summary>
+    TooLarge,
 }
 
 /// <summary>One session's place at one name.</summary>

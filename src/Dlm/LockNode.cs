@@ -57,6 +57,9 @@ public sealed partial class LockNode : ILargeTable
         }
     }
 
+    /// <summary>The largest operation that the ring carries, in bytes.</summary>
+    public int OperationBytesMax { get; init; } = int.MaxValue;
+
     /// <summary>Some session of this node has a lock.</summary>
     public bool HoldsSomething { get; private set; }
 
@@ -94,6 +97,9 @@ public sealed partial class LockNode : ILargeTable
 
     /// <summary>Names a session of this node to all nodes.</summary>
     public SessionId IdOf(uint session) => new(_self, _boot, session);
+
+    /// <summary>How many locks a session holds or requests. For a session of this node that includes requests not ordered yet.</summary>
+    public int CountOf(SessionId id) => id == IdOf(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
 
     /// <summary>Until when a session may act on what it has; null: it is over.</summary>
     /// <param name="session">Which.</param>
@@ -145,6 +151,7 @@ public sealed partial class LockNode : ILargeTable
         if (_table.Count + asked.Count > LocksMax) return LockAnswer.TableFull;
         if (asked.Any(one => _table.Find(one.Name) is { Count: >= PlacesMax })) return LockAnswer.NameFull;
         if (_table.Waits > WaitsMax && asked.Any(static one => one.FirstOfWork > 0)) return LockAnswer.TooManyWait;
+        if (asked.Count > 1 && new LockOperation.Together(session, asked).ToBytes().Length > OperationBytesMax) return LockAnswer.TooLarge;
         var number = asked is [var only] ? Submit(only, effects, IsOnlyOurs(_table.Find(only.Name)) ? WhoWaits.Sender : WhoWaits.Anybody) : Submit(new LockOperation.Together(session, asked), effects);
         if (number == 0) return LockAnswer.TooManyUnderWay;
         foreach (var one in asked) found.Locks[one.Request] = new Local(null, one, number);

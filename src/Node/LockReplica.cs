@@ -9,9 +9,17 @@ namespace Membership.Node;
 /// <summary>The locks of a node with what keeps them the same on all nodes: apart from the resources, so that a member of a version without locks holds up nothing but locks.</summary>
 internal sealed class LockReplica : Replica, ILockEffects
 {
-    public LockReplica(ReplicationOptions options, ulong boot, IReplicatedTable resources)
+    /// <summary>Upper bound of what replication writes before an operation.</summary>
+    private const int OperationHeaderBytesMax = 64;
+
+    /// <summary>A piece of the table ends with the first entry beyond its size, so it must stay well below the message limit.</summary>
+    private const int PiecesPerMessage = 4;
+
+    /// <param name="messageBytesMax">The ring drops larger messages.</param>
+    public LockReplica(ReplicationOptions options, ulong boot, IReplicatedTable resources, int messageBytesMax)
     {
-        Locks = new LockNode(options.Self, boot, resources);
+        options = options with { PieceBytes = Math.Min(options.PieceBytes, messageBytesMax / PiecesPerMessage) };
+        Locks = new LockNode(options.Self, boot, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
         Replication = new ReplicationNode(options with { FirstKind = FirstKind, ServesOtherMachines = true }, boot, [Locks], null);
     }
 

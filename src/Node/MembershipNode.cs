@@ -69,7 +69,7 @@ public sealed partial class MembershipNode : IDisposable
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, KnowsRules = start.Quorum.KnowsRules };
         _resources = new ResourceReplica(tables, start.Boot.Short, start.Resources, start.Tables, start.Decisions);
-        _locks = new LockReplica(tables with { PieceBytes = start.PieceBytes, OperationsMax = start.LockOperationsMax }, start.Boot.Short, _resources.Failover);
+        _locks = new LockReplica(tables with { PieceBytes = start.PieceBytes, OperationsMax = start.LockOperationsMax }, start.Boot.Short, _resources.Failover, start.Totem.MessageBytesMax);
         _replicas = [_resources, _locks];
         _wiring = new Wiring(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.Decisions);
         SetStalls(start.Totem.LinkDown);

@@ -16,6 +16,9 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     /// <summary>Programs with locks at a time.</summary>
     public const int ProgramsMax = 4096;
 
+    /// <summary>Upper bound of the largest valid request: the most names at their greatest length.</summary>
+    public const int RequestBytesMax = LockOperation.TogetherMax * (LockOperation.NameBytesMax + 64);
+
     /// <summary>A process closes its sockets a moment before it is over.</summary>
     private static readonly TimeSpan EndMax = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan EndPause = TimeSpan.FromMilliseconds(2);
@@ -58,7 +61,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             isInOrder = reading.IsCompletedSuccessfully;
             if (program.End is { } why) throw LockErrors.Lost(why);
         }
-        catch (RpcException verdict) when (verdict.StatusCode != StatusCode.Cancelled)
+        catch (Exception failure) when (IsEndedByDaemon(failure, context))
         {
             patience = TimeSpan.Zero;   // nothing says that its process ends, and it hears this only afterwards: what it asks until then is lost
             throw;
@@ -97,6 +100,14 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         return isTaken ? new Proto.RevokeLocksResponse() : throw LockErrors.TooManyUnderWay();
     }
 
+    /// <summary>False if the client may have gone. An internal error must reach the client before its lease expires, or it only retries.</summary>
+    private static bool IsEndedByDaemon(Exception failure, ServerCallContext context) => failure switch
+    {
+        RpcException status => status.StatusCode != StatusCode.Cancelled,
+        OperationCanceledException or IOException => false,
+        _ => !context.CancellationToken.IsCancellationRequested,
+    };
+
     private static bool Revoke(RingLoop loop, Proto.RevokeLocksRequest request)
     {
         var asked = loop.Node.Locks.Lines.FirstOrDefault(line => line.Session.Node.Value == request.Node && line.Session.Number == request.Session);
@@ -127,7 +138,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
-            if (request.Resume is { } resume) await ResumeAsync(session, resume);
+            if (request.Resume is { } resume) await ResumeAsync(session, program, resume);
             else if (LockRequests.Mistake(request) is { } mistake) program.Refuse(LockRequests.NumberOf(request), Proto.LockRefusal.Invalid, mistake);
             else await inbox.AddAsync(request, cancellationToken);
         }
@@ -135,11 +146,16 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         if (lane is { IsComplete: false }) throw new RpcException(Status.DefaultCancelled);   // it may act on its locks still
     }
 
-    private async Task ResumeAsync(uint session, Proto.LockResume resume)
+    private async Task ResumeAsync(uint session, StreamedProgram program, Proto.LockResume resume)
     {
         var former = _names.Read(resume.Session) ?? throw LockErrors.UnknownSession();
-        var isTaken = await _host.ActAsync(loop => loop.Node.ResumeLocks(loop.Now, session, former, loop), CancellationToken.None).OrStopped();
-        if (!isTaken) throw LockErrors.TooManyUnderWay();
+        if (!await _host.ActAsync(Resume, CancellationToken.None).OrStopped()) throw LockErrors.TooManyUnderWay();
+
+        bool Resume(RingLoop loop)
+        {
+            program.ExpectAnswersFor(loop.Node.Locks.CountOf(former));
+            return loop.Node.ResumeLocks(loop.Now, session, former, loop);
+        }
     }
 
     /// <summary>A program that died beside its daemon acts no more. Of all others only the end of their time is known.</summary>

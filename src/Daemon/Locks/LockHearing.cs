@@ -58,6 +58,7 @@ internal static class LockHearing
             return;
         }
 
+        program.ExpectAnswersFor(node.Locks.CountOf(node.Locks.IdOf(session)) + asked.Count);
         var answer = node.AcquireLocks(now, session, [.. asked.Select(one => LockRequests.Read(session, one))], effects);
         foreach (var one in asked) Answer(program, one.Request, answer);
     }
@@ -70,6 +71,9 @@ internal static class LockHearing
             case LockAnswer.TableFull: program.Refuse(request, Proto.LockRefusal.Limit, $"the cluster has {LockNode.LocksMax} locks, as many as it can keep; give some back"); break;
             case LockAnswer.NameFull: program.Refuse(request, Proto.LockRefusal.Limit, $"{LockNode.PlacesMax} programs have or want one of these names, as many as may"); break;
             case LockAnswer.TooManyWait: program.Refuse(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitsMax} wait for locks: who has one gets no other until there are less"); break;
+            case LockAnswer.TooLarge:
+                program.Refuse(request, Proto.LockRefusal.Limit, "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
+                break;
             case LockAnswer.NotHeld: program.Refuse(request, Proto.LockRefusal.Invalid, $"this program does not have lock {request}: only one that was granted gets another mode"); break;
             case LockAnswer.Converting: program.Refuse(request, Proto.LockRefusal.Invalid, $"lock {request} waits for another mode already, and goes on waiting"); break;
             case LockAnswer.NumberInUse: program.Refuse(request, Proto.LockRefusal.Invalid, "one of the numbers that were asked for names another lock of this program already; nothing of this question was done"); break;

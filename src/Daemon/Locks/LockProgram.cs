@@ -15,6 +15,9 @@ internal abstract class LockProgram
     /// <summary>It can go on at another node.</summary>
     public bool Moves { get; set; }
 
+    /// <summary>The most locks that the session has held or requested at one time.</summary>
+    protected int PeakLockCount { get; private set; }
+
     /// <summary>Completes when this daemon has nothing to do with it any more.</summary>
     public Task Gone => _gone.Task;
 
@@ -41,6 +44,9 @@ internal abstract class LockProgram
         Add(answer);
         News.Raise();
     }
+
+    /// <summary>Records how many locks the session holds or requests. Called on the ring thread, before their answers arrive.</summary>
+    public void ExpectAnswersFor(int lockCount) => PeakLockCount = Math.Max(PeakLockCount, lockCount);
 
     public void Refuse(ulong request, LockRefusal reason, string sentence) => Tell(Refusal(request, reason, sentence));
 

@@ -7,6 +7,10 @@ namespace Membership.Daemon.Locks;
 /// <summary>Locks as the API writes them.</summary>
 internal static class ProtoLocks
 {
+    /// <summary>The upper bits of a request number that mark a candidacy in an election: see LockAcquire.request in locks.proto.</summary>
+    private const ulong ElectionMark = 0xE1EC70;
+    private const int ElectionMarkShift = 40;
+
     public static Proto.LockMode Of(LockMode mode) => (Proto.LockMode)((int)mode + 1);
 
     public static Proto.LockMode Of(LockMode? mode) => mode is { } known ? Of(known) : Proto.LockMode.Unspecified;
@@ -26,6 +30,7 @@ internal static class ProtoLocks
         foreach (var line in state.Lines)
         {
             var place = new Proto.LockPlace { Node = line.Session.Node.Value, Session = line.Session.Number, Mode = Of(line.Held ?? line.Wanted), Token = line.Token, Lost = line.IsLost, Slots = (uint)line.Slots, Keeps = line.MayBeKept };
+            place.Election = line.Request >> ElectionMarkShift == ElectionMark;
             if (line.Held is not null) place.Wants = Of(line.Wanted);
             (line.Held is null ? status.Waiting : status.Holders).Add(place);
         }

@@ -20,6 +20,9 @@ internal sealed class StreamedProgram : LockProgram
     /// <summary>What may wait to be sent. A program that does not read so much loses its call, and its locks when its time is over.</summary>
     private const int AnswersMax = 65536;
 
+    /// <summary>Added to that limit for each lock of the session: one turn of the ring thread may grant it and report a waiter.</summary>
+    private const int AnswersPerLock = 2;
+
     /// <summary>So many the ring thread writes itself.</summary>
     private const int FewAnswers = 4;
 
@@ -58,7 +61,7 @@ internal sealed class StreamedProgram : LockProgram
 
                 if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // the ring thread has time for one
                 hasWritten = true;
-                if (_lane is { } lane) await lane.WriteAsync(_bytes.AsMemory(0, Encode()), cancellationToken);
+                if (_lane is { } lane) await lane.WriteAsync(Encode(), cancellationToken);
                 else if (_answers.TryDequeue(out var answer)) await stream.WriteAsync(answer, cancellationToken);
             }
         }
@@ -72,13 +75,14 @@ internal sealed class StreamedProgram : LockProgram
     {
         if (_isLast) return;
         _answers.Enqueue(answer);
-        if (_answers.Count > AnswersMax) Close($"this program does not read what it is told: {AnswersMax} answers wait");
+        var limit = AnswersMax + (AnswersPerLock * PeakLockCount);
+        if (_answers.Count > limit) Close($"this program does not read what it is told: {limit} answers wait");
     }
 
     protected override void OnEnd(string why) => _isLast = true;
 
-    // As many answers as fit, each with its length before it.
-    private int Encode()
+    // As many answers as fit, each with its length before it. Returns the memory, not a length: the buffer may have been replaced.
+    private ReadOnlyMemory<byte> Encode()
     {
         var length = 0;
         while (length < WriteBytes && _answers.TryDequeue(out var answer))
@@ -90,6 +94,6 @@ internal sealed class StreamedProgram : LockProgram
             length += LengthBytes + size;
         }
 
-        return length;
+        return _bytes.AsMemory(0, length);
     }
 }

@@ -131,7 +131,9 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
                 var count = Receive(isRingThread ? SmallBytes : Math.Max(SmallBytes, LengthOfNext));
                 if (count is null || (isRingThread && LengthOfNext > SmallBytes))
                 {
-                    _client.Await(this);
+                    // A large request may have arrived in full: the socket would not become readable for it again.
+                    if (count is not null && _end - _start >= LengthOfNext) OnReadable();
+                    else _client.Await(this);
                     return;
                 }
                 _hasEnded = count == 0;
