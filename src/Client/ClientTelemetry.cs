@@ -37,6 +37,8 @@ public static class ClientTelemetry
         "membership.message.delivered", "{message}", "Group messages that came, by delivery.");
     private static readonly Histogram<double> DeliveryDuration = Meter.CreateHistogram<double>(
         "membership.message.delivery.duration", "s", "From sending a group message to its receipt, by delivery.");
+    private static readonly Counter<long> BackgroundFailures = Meter.CreateCounter<long>(
+        "membership.client.background.failures", "{exception}", "Exceptions that no caller could receive, by type.");
 
     private static readonly KeyValuePair<string, object?> Agreed = new("delivery", "agreed");
     private static readonly KeyValuePair<string, object?> Safe = new("delivery", "safe");
@@ -63,6 +65,14 @@ public static class ClientTelemetry
 
     internal static void Failed(GroupSendException failure) =>
         FailedMessages.Add(1, new("reason", Word(failure.Reason)), new("indeterminate", failure.IsIndeterminate));
+
+    /// <summary>Counts an exception of background work or of an application's callback, and records it as a span.</summary>
+    internal static void BackgroundFailed(Exception failure)
+    {
+        BackgroundFailures.Add(1, new KeyValuePair<string, object?>("error.type", failure.GetBaseException().GetType().FullName));
+        using var activity = Activities.StartActivity("membership background failure");
+        activity?.AddException(failure).SetStatus(ActivityStatusCode.Error, failure.Message);
+    }
 
     /// <summary>Runs one operation as a span and measures it.</summary>
     internal static async Task<T> ObserveAsync<T>(string operation, Func<Task<T>> run, string? group = null)

@@ -219,7 +219,8 @@ public sealed class MembershipClient : IAsyncDisposable
         var call = _service.Multicast(cancellationToken: CancellationToken.None);
         try
         {
-            await call.ResponseHeadersAsync.WaitAsync(_options.CallTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await call.ResponseHeadersAsync.MayBeAbandoned()
+                .WaitAsync(_options.CallTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return new MulticastStream(call, options ?? new MulticastOptions(), _options.TimeProvider);
         }
         catch (RpcException failure)
@@ -278,12 +279,12 @@ public sealed class MembershipClient : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is [_, ..] mistakes) throw new ArgumentException(string.Join(' ', mistakes), nameof(options));
-        var (own, endpoint) = (options with { }, Endpoint.Parse(options.Endpoint));   // a copy: later changes of the caller's are not seen
+        var (own, endpoint) = (options.ForTimers(), Endpoint.Parse(options.Endpoint));   // a copy: later changes of the caller's are not seen
         return new MembershipClient(own, random, endpoint, endpoint.Open(own));
     }
 
     /// <summary>For clusters in memory: with another way to carry calls.</summary>
-    internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) => new(options with { }, random, calls);
+    internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) => new(options.ForTimers(), random, calls);
 
     internal Task<TResponse> CallAsync<TResponse>(
         string operation, Func<CallOptions, AsyncUnaryCall<TResponse>> start, CancellationToken cancellationToken)

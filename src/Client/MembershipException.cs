@@ -95,6 +95,10 @@ public class MembershipException : Exception
         };
     }
 
+    /// <summary>Wraps an exception that a background loop did not expect, for the callers that depend on the loop.</summary>
+    internal static MembershipException Unexpected(Exception defect, string operation) =>
+        new(MembershipReason.Internal, $"{operation}: the SDK failed with {defect.GetType().Name}: {defect.Message}", defect);
+
     private static MembershipReason ReasonOf(StatusCode code) => code switch
     {
         StatusCode.Unavailable or StatusCode.Cancelled => MembershipReason.Unavailable,

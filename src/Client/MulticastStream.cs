@@ -108,7 +108,7 @@ public sealed class MulticastStream : IAsyncDisposable
         var finished = Task.WhenAll(_sending, _receiving);
         try
         {
-            await finished.WaitAsync(_options.FlushTimeout, _time).ConfigureAwait(false);
+            await finished.WaitAsync(Delays.AsLimit(_options.FlushTimeout), _time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -215,6 +215,10 @@ public sealed class MulticastStream : IAsyncDisposable
         catch (RpcException broken)
         {
             End(MembershipException.From(broken, "Multicast"));
+        }
+        catch (Exception defect)
+        {
+            End(MembershipException.Unexpected(defect, "Multicast"));
         }
     }
 

@@ -4,6 +4,7 @@ namespace Membership.Client;
 /// <remarks>Single-threaded. The same inputs and the same random numbers give the same decisions.</remarks>
 internal sealed class Reconnect(MembershipClientOptions options, Random random)
 {
+    private readonly InternalErrorSeries _internalErrors = new(options);
     private bool _wasConnected;
     private int _failures;
     private TimeSpan? _brokenSince;
@@ -21,6 +22,12 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
     public TimeSpan? OnFailed(TimeSpan now, MembershipReason reason)
     {
         if (IsFinal(reason)) return null;
+        if (reason is MembershipReason.Internal)
+        {
+            _internalErrors.Add(now);
+            if (_internalErrors.IsExhausted) return null;
+            _failures = Math.Max(_failures, _internalErrors.Count - 1);   // the pauses grow although each connection succeeds
+        }
 
         _brokenSince ??= now;
         var patience = _wasConnected ? options.ReconnectFor : options.ConnectFor;
@@ -38,9 +45,8 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
 
     private TimeSpan NextPause()
     {
-        double doubled = options.ReconnectDelayMin.TotalMilliseconds * Math.Pow(2, Math.Min(_failures, 30));
-        double pause = Math.Min(doubled, options.ReconnectDelayMax.TotalMilliseconds);
-        _failures++;
-        return TimeSpan.FromMilliseconds(pause * (1 - (random.NextDouble() / 2)));
+        var pause = Delays.Backoff(Delays.AsPause(options.ReconnectDelayMin), Delays.AsPause(options.ReconnectDelayMax), _failures);
+        if (_failures < int.MaxValue) _failures++;
+        return pause * (1 - (random.NextDouble() / 2));
     }
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using Membership.Daemon.Tests;
 using Membership.V1;
 using Xunit;
 
@@ -40,6 +42,48 @@ public sealed class LockLossTests
         await HearAsync(quick.Lost);
         Assert.Equal((true, false), (slow.Lost.IsCancellationRequested, past.IsCancellationRequested));
         isThrough.Set();
+    }
+
+    [Fact]
+    public async Task With_a_custom_clock_every_token_is_cancelled_as_soon_as_the_lease_has_passed()
+    {
+        var time = new HandTime();
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var client = daemon.Client(options => options with { TimeProvider = time });
+        var call = await FirstCallAsync(daemon, client);
+        CancellationToken[] lost = [(await HoldAsync(client, call, "a", 7)).Lost, (await HoldAsync(client, call, "b", 8)).Lost];
+        call.Time = null;
+
+        time.Pass(daemon.Locks.Time);
+
+        Assert.All(lost, token => Assert.True(token.IsCancellationRequested));
+    }
+
+    [Fact]
+    public async Task An_exception_from_a_callback_on_lost_is_reported_as_a_span()
+    {
+        var thrown = new IOException(Guid.NewGuid().ToString());
+        var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == ClientTelemetry.Name,
+            Sample = (ref _) => ActivitySamplingResult.AllData,
+            ActivityStopped = span =>
+            {
+                if (span.StatusDescription?.Contains(thrown.Message, StringComparison.Ordinal) == true) reported.SetResult();
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var client = daemon.Client();
+        var call = await FirstCallAsync(daemon, client);
+        var held = await HoldAsync(client, call, "orders", 7);
+        await using var failing = held.Lost.Register(() => throw thrown);
+
+        call.Break();
+
+        await reported.Task.WaitAsync(Patience);
+        Assert.False(held.IsHeld);
     }
 
     [Fact]

@@ -38,6 +38,27 @@ public sealed class LockWaitsTests
         Assert.Empty(LockWaits.Circles([slots, other]));
     }
 
+    [Fact]
+    public void Waiting_in_an_election_is_no_edge_but_a_plain_wait_for_the_leaders_lock_is()
+    {
+        var (mailer, order) = (Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1));
+        (mailer.Holders[0].Election, mailer.Waiting[0].Election) = (true, true);
+        Assert.Empty(LockWaits.Circles([mailer, order]));
+
+        mailer.Waiting[0].Election = false;
+        Assert.Single(LockWaits.Circles([mailer, order]));
+    }
+
+    [Theory]
+    [InlineData("mailer", "waits for no lock of this program")]
+    [InlineData("another election", "they wait for each other")]
+    public void With_a_daemon_that_reports_no_elections_a_program_relies_on_its_own(string election, string expected)
+    {
+        var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };
+
+        Assert.Contains(expected, LockWaits.Explain("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
+    }
+
     private static LockStatus Lock(string name, uint holder, params uint[] waiting) =>
         new() { Name = name, Holders = { new V1.LockPlace { Node = 1, Session = holder } }, Waiting = { waiting.Select(static session => new V1.LockPlace { Node = 1, Session = session }) } };
 }

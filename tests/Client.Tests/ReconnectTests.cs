@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -71,4 +72,57 @@ public sealed class ReconnectTests
 
         Assert.Null(reconnect.OnFailed(TimeSpan.Zero, reason));
     }
+
+    [Fact]
+    public void Internal_errors_end_the_retries_although_each_connection_succeeds()
+    {
+        var reconnect = new Reconnect(Options, new Random(7));
+
+        var pauses = Enumerable.Range(0, InternalErrorSeries.AttemptsMax).Select(attempt => FailInternally(reconnect, TimeSpan.FromSeconds(3 * attempt)));
+
+        Assert.Equal([true, true, true, true, false], pauses.Select(pause => pause is not null));
+    }
+
+    [Fact]
+    public void Rare_internal_errors_are_retried_without_end()
+    {
+        var reconnect = new Reconnect(Options, new Random(7));
+
+        Assert.All(Enumerable.Range(0, 20), day => Assert.NotNull(FailInternally(reconnect, TimeSpan.FromDays(day))));
+    }
+
+    [Theory]
+    [InlineData(64)]
+    [InlineData(1024)]
+    [InlineData(int.MaxValue - 1)]
+    [InlineData(int.MaxValue)]
+    public void The_pause_stays_at_its_longest_up_to_the_largest_count(int failures)
+    {
+        var reconnect = new Reconnect(Options, new Random(7));
+        Failures(reconnect) = failures;
+
+        for (var further = 0; further < 3; further++)
+            Assert.InRange(reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value.TotalMilliseconds, 500, 1000);
+    }
+
+    [Fact]
+    public void The_largest_configured_pause_is_one_that_a_timer_accepts()
+    {
+        var reconnect = new Reconnect(Options with { ReconnectDelayMax = TimeSpan.MaxValue }, new Random(7));
+        Failures(reconnect) = int.MaxValue;
+
+        var pause = reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value;
+
+        using var timer = new CancellationTokenSource(pause);
+        Assert.InRange(pause, Delays.Longest / 2, Delays.Longest);
+    }
+
+    private static TimeSpan? FailInternally(Reconnect reconnect, TimeSpan now)
+    {
+        reconnect.OnConnected();
+        return reconnect.OnFailed(now, MembershipReason.Internal);
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_failures")]
+    private static extern ref int Failures(Reconnect reconnect);
 }

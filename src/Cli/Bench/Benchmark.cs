@@ -138,7 +138,7 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         foreach (var client in _clients)
             await context.WithinTimeoutAsync(
                 group is null ? "waiting for the last receipts" : "waiting for the last own messages",
-                async token => await await Task.WhenAny([client.CompleteAsync(token), .. listeners]), cancellationToken);
+                async token => await await Task.WhenAny([client.CompleteAsync(token).MayBeAbandoned(), .. listeners]), cancellationToken);
         if (group is not null)
             return;
 

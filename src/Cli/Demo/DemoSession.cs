@@ -130,7 +130,8 @@ internal sealed class DemoSession : IAsyncDisposable
     public async Task FreezeAsync(int node, TimeSpan duration, CancellationToken cancellationToken)
     {
         await _events.Writer.WriteAsync(new DemoEvent.Frozen(node, duration), cancellationToken);
-        _freezes.RemoveAll(freeze => freeze.IsCompleted);
+        if (_freezes.Find(freeze => freeze.IsFaulted) is { } failed) await failed;
+        _freezes.RemoveAll(freeze => freeze.IsCompletedSuccessfully || freeze.IsCanceled);
         _freezes.Add(TellAsync(node, daemon => daemon.Faults.FreezeAsync(duration, cancellationToken), cancellationToken));
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Threading.Channels;
+using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
@@ -23,8 +24,9 @@ internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent>
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                open.RemoveAll(question => question.IsCompleted);
-                if (open.Count < OpenMax) open.Add(AskAsync(cancellationToken));
+                open.RemoveAll(question => question.IsCompletedSuccessfully);
+                if (open.Find(question => question.IsFaulted) is { } failed) await failed;
+                if (open.Count < OpenMax) open.Add(AskAsync(cancellationToken).MayBeAbandoned());
             }
         }
         catch (OperationCanceledException)

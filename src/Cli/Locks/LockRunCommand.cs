@@ -37,6 +37,7 @@ internal static class LockRunCommand
         using var over = new CancellationTokenSource(limit ?? Timeout.InfiniteTimeSpan, context.Host.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, over.Token);
         var waiting = isShared ? daemon.Locks.AcquireReaderAsync(name, either.Token) : daemon.Locks.AcquireAsync(name, either.Token);
+        _ = waiting.MayBeAbandoned();   // if the explanation fails
         try
         {
             if (context.Host.ErrorIsWatched && await Task.WhenAny(waiting, Task.Delay(ExplainAfter, context.Host.Time, either.Token)) != waiting && !either.IsCancellationRequested)

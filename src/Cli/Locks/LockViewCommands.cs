@@ -66,7 +66,7 @@ internal static class LockViewCommands
                     new Span(place == each.Holders[0] ? ValueOf(each) : ""));
             }
 
-            foreach (var place in each.Waiting) table.Row(new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)), new Span("waits"), new Span("-"), new Span(""));
+            foreach (var place in each.Waiting) table.Row(new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)), new Span(place.Election ? "standby" : "waits"), new Span("-"), new Span(""));
         }
 
         return table;
@@ -80,7 +80,8 @@ internal static class LockViewCommands
             foreach (var place in each.Holders.Where(Wants).Concat(each.Waiting))
             {
                 var holders = each.Holders.Where(holder => holder != place).Select(holder => $"{LockWords.Program(holder, names)}{(holder.Lost ? " (lost)" : "")}");
-                table.Row(new Span(LockWords.Program(place, names)), new Span(each.Name), new Span(string.Join(", ", holders) is { Length: > 0 } has ? has : "-"));
+                var wanted = place.Election ? $"{each.Name} (election)" : each.Name;
+                table.Row(new Span(LockWords.Program(place, names)), new Span(wanted), new Span(string.Join(", ", holders) is { Length: > 0 } has ? has : "-"));
             }
         }
 
@@ -137,5 +138,6 @@ internal static class LockViewCommands
         json.WriteNumber("slots", place.Slots);
         json.WriteBoolean("keeps", place.Keeps);
         json.WriteBoolean("lost", place.Lost);
+        if (place.HasElection) json.WriteBoolean("election", place.Election);
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Membership.Client;
 using Membership.Keeper.Commands;
 using Membership.Keeper.Processes;
@@ -41,9 +42,12 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
     public async Task<int> RunAsync(IReadOnlyList<string> command, CancellationToken stop)
     {
         Descendants.Keep();   // those of a guard that is killed
-        Renew(held.Left);
+        Renew();
         guard.Run(new LockedWork(held.Name, held.FencingToken, _group?.Path, command), _time);
-        var ended = Task.Run(guard.ReadOutcome, CancellationToken.None);
+
+        // The read blocks as long as the command runs. With one processor it would occupy the only pool thread, which renews the time.
+        var ended = Task.Factory.StartNew(guard.ReadOutcome, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .MayBeAbandoned();
         await RenewAsync(ended, stop);
         var outcome = ended.IsCompleted ? await ended : null;
         if (outcome is null) await Task.Run(() => Descendants.End(asks: false, static () => true, except: guard.ProcessId), CancellationToken.None);
@@ -65,7 +69,7 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
         var killAt = long.MaxValue;
         while (!ended.IsCompleted && held.Left is var left && left > TimeSpan.Zero && CommandTime.Until(killAt) > TimeSpan.Zero)
         {
-            Renew(left);
+            Renew();
             if (stop.IsCancellationRequested && killAt == long.MaxValue)
             {
                 killAt = CommandTime.After(EndMax);
@@ -84,9 +88,10 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
         return ControlGroup.TryMake(GroupKind);
     }
 
-    private void Renew(TimeSpan left)
+    private void Renew()
     {
-        _time.Write(CommandTime.After(left));
+        var now = Stopwatch.GetTimestamp();   // read first: a stall between the two readings must not extend the command's time
+        _time.Write(now + (long)(held.Left.TotalSeconds * Stopwatch.Frequency));
         guard.Thaw();
         if (_group is null || _keeper is { IsGone: false } || CommandTime.Until(_keeperAt) > TimeSpan.Zero) return;
         _keeperAt = CommandTime.After(RenewPauseMax);   // one that refuses will do so again

@@ -88,7 +88,7 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            return await call(either.Token).WaitAsync(either.Token);
+            return await call(either.Token).MayBeAbandoned().WaitAsync(either.Token);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

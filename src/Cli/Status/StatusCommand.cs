@@ -51,11 +51,11 @@ internal static class StatusCommand
         await using var daemon = await context.ConnectAsync(cancellationToken);
         await using var changes = new StatusEvents(context, daemon, cancellationToken);
         var quit = context.Host.Terminal.IsLive && !context.Host.InputIsRedirected && !context.Json
-            ? QuitAsync(ConsoleKeys.Read(), cancellationToken)
+            ? QuitAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // the end of the input ends the watch too
             : Task.Delay(Timeout.InfiniteTimeSpan, context.Host.Time, cancellationToken);
         try
         {
-            for (var next = changes.NextAsync(); ;)
+            for (var next = changes.NextAsync().MayBeAbandoned(); ;)
             {
                 var arrived = await Task.WhenAny(next, quit, Task.Delay(RefreshInterval, context.Host.Time, cancellationToken)) == next;
                 if (quit.IsCompleted)
@@ -63,7 +63,7 @@ internal static class StatusCommand
                 if (arrived)
                 {
                     Remember(events, await next);
-                    next = changes.NextAsync();
+                    next = changes.NextAsync().MayBeAbandoned();
                 }
                 cancellationToken.ThrowIfCancellationRequested();
                 quorate = await RedrawAsync(context, daemon, events, problems, arrived || !context.Json, cancellationToken);

@@ -35,7 +35,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     {
         cancellationToken.ThrowIfCancellationRequested();
         var joining = Register(name, group);
-        var patience = options.ConnectFor == Timeout.InfiniteTimeSpan ? options.ConnectFor : options.ConnectFor + options.CallTimeout;
+        var patience = Delays.Sum(options.ConnectFor, options.CallTimeout);
         try
         {
             await joining.Joined.WaitAsync(patience, options.TimeProvider, cancellationToken).ConfigureAwait(false);
@@ -190,7 +190,9 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
             ObjectDisposedException.ThrowIf(_isClosed, typeof(MembershipClient));
             if (_groups.Values.Any(other => other.Name == name && other.Stage is not GroupStage.Ended))
                 throw new MembershipException(MembershipReason.NotPossibleNow, $"Joining {name}: this client is in that group already, or its leaving is not complete.");
-            var joining = new ProcessGroup(this, ++_lastHandle, name, group, options);
+            do _lastHandle++;
+            while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // handles wrap around after 2^32 joins
+            var joining = new ProcessGroup(this, _lastHandle, name, group, options);
             _groups.Add(joining.Handle, joining);
             if (_running.IsCompleted) _running = RunAsync();
             else if (_connection is { IsOpen: true } open) open.Control(new GroupRequest { Join = joining.JoinRequest() });
@@ -257,7 +259,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
         catch (RpcException broken)
         {
-            return MembershipException.From(broken, "Groups");
+            return connection.WriteFailure ?? MembershipException.From(broken, "Groups");
         }
         catch (MembershipException failure)
         {

@@ -4,14 +4,14 @@ namespace Membership.Client;
 /// <param name="isTaken">True: somebody is taken to be at it already.</param>
 internal sealed class WorkCalls(bool isTaken)
 {
-    private int _calls = isTaken ? 1 : 0;
+    private long _calls = isTaken ? 1 : 0;   // 32 bits would wrap around to "idle" under a load that never pauses
 
     /// <summary>There is something to do. True: it is for the caller to do, in rounds until <see cref="TryEnd"/>.</summary>
     public bool Call() => Interlocked.Increment(ref _calls) == 1;
 
     /// <summary>Begins a round, before the look at what there is to do; to be given to <see cref="TryEnd"/>.</summary>
-    public int BeginRound() => Volatile.Read(ref _calls);
+    public long BeginRound() => Volatile.Read(ref _calls);
 
     /// <summary>The round has left nothing to do. False: there was a call since it began, so another one is needed.</summary>
-    public bool TryEnd(int round) => Interlocked.CompareExchange(ref _calls, 0, round) == round;
+    public bool TryEnd(long round) => Interlocked.CompareExchange(ref _calls, 0, round) == round;
 }

@@ -18,7 +18,7 @@ internal sealed partial class ClusterSingletonService<T>(
         {
             try
             {
-                var held = await client.Locks.AcquireAsync(name, stoppingToken).ConfigureAwait(false);
+                var held = await client.Locks.AcquireLeadershipAsync(name, stoppingToken).ConfigureAwait(false);
                 await using (held.ConfigureAwait(false)) await RunAsync(held, stoppingToken).ConfigureAwait(false);
                 last = "";
             }
@@ -33,14 +33,15 @@ internal sealed partial class ClusterSingletonService<T>(
                 return;
             }
 
-            await Task.Delay(options.Value.ReconnectDelayMax, options.Value.TimeProvider, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // others may want it too
+            await Task.Delay(Delays.AsPause(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // others may want it too
         }
     }
 
     private async Task RunAsync(HeldLock held, CancellationToken stoppingToken)
     {
         LogBegins(logger, name, held.FencingToken);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, stoppingToken);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), stoppingToken);
         try
         {
             var scope = scopes.CreateAsyncScope();

@@ -25,7 +25,8 @@ internal sealed partial class FailoverConsumerService<T>(
                 // Nothing of it is a reason to end the program: the daemon may start later, and the configuration may get the resource later.
                 if (failure.Message != last) LogNotServed(logger, failure.Message);
                 last = failure.Message;
-                await Task.Delay(options.Value.ReconnectDelayMax, options.Value.TimeProvider, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Delays.AsPause(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

@@ -30,6 +30,9 @@ internal sealed class Lane : IDisposable
 
     private const int SendBytes = 1 << 20;   // asked for; most systems give less
 
+    /// <summary>A socket accepts time limits of up to 35 minutes.</summary>
+    private static readonly TimeSpan GreetingMax = TimeSpan.FromMinutes(30);
+
     private readonly Socket _socket;
     private byte[] _in = new byte[4096];
     private int _start;
@@ -37,6 +40,7 @@ internal sealed class Lane : IDisposable
     private int _lastLength;   // of a response, with what stands before it
     private byte[] _out = new byte[4096];
     private int _outLength;
+    private ReadOnlyMemory<byte> _unsent;
     private int _writer;   // the thread that wrote last, since the reading one last waited
 
     private Lane(Socket socket)
@@ -69,7 +73,11 @@ internal sealed class Lane : IDisposable
     }
 
     /// <summary>Writes a request; one that others follow may wait for them.</summary>
-    public ValueTask WriteAsync(IMessage request, bool othersFollow)
+    public ValueTask WriteAsync(IMessage request, bool othersFollow) =>
+        TryWrite(request, othersFollow) ? ValueTask.CompletedTask : new ValueTask(Task.Run(SendRest));
+
+    /// <summary>Writes a request without blocking. False: the socket is full, and <see cref="SendRest"/> must be called next.</summary>
+    public bool TryWrite(IMessage request, bool othersFollow)
     {
         int size = request.CalculateSize();
         int length = _outLength + LengthBytes + size;
@@ -77,10 +85,27 @@ internal sealed class Lane : IDisposable
         BinaryPrimitives.WriteInt32LittleEndian(_out.AsSpan(_outLength), size);
         request.WriteTo(_out.AsSpan(_outLength + LengthBytes, size));
         _outLength = length;
-        if (othersFollow && length < BufferBytes) return ValueTask.CompletedTask;
+        if (othersFollow && length < BufferBytes) return true;
         (_outLength, _writer) = (0, Environment.CurrentManagedThreadId);
-        int sent = Send(_out.AsSpan(0, length));
-        return sent == length ? ValueTask.CompletedTask : new ValueTask(Task.Run(() => SendRest(sent, length)));
+        _unsent = _out.AsMemory(0, length)[Send(_out.AsSpan(0, length))..];
+        return _unsent.IsEmpty;
+    }
+
+    /// <summary>Blocks until the daemon has taken what <see cref="TryWrite"/> left.</summary>
+    public void SendRest()
+    {
+        try
+        {
+            while (!_unsent.IsEmpty)
+            {
+                _socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectWrite);
+                _unsent = _unsent[Send(_unsent.Span)..];
+            }
+        }
+        catch (SocketException closed)
+        {
+            throw new IOException("The lane to the daemon is closed.", closed);
+        }
     }
 
     /// <summary>Says that no request follows: one without any bytes.</summary>
@@ -123,6 +148,7 @@ internal sealed class Lane : IDisposable
         try
         {
             socket.Send(ticket);
+            if (patience > GreetingMax) patience = GreetingMax;
             if (socket.Poll(patience, SelectMode.SelectRead) && socket.Receive(new byte[1]) == 1) return new Lane(socket);
         }
         catch (SocketException)
@@ -181,22 +207,5 @@ internal sealed class Lane : IDisposable
             sent += count;
         }
         return sent;
-    }
-
-    // On a thread of the pool: the daemon takes its time.
-    private void SendRest(int sent, int length)
-    {
-        try
-        {
-            while (sent < length)
-            {
-                _socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectWrite);
-                sent += Send(_out.AsSpan(sent, length - sent));
-            }
-        }
-        catch (SocketException closed)
-        {
-            throw new IOException("The lane to the daemon is closed.", closed);
-        }
     }
 }

@@ -111,7 +111,7 @@ internal sealed class LaneReader : IDisposable
         if (since != Nobody && _time.GetElapsedTime(since) >= PatienceMax && Interlocked.CompareExchange(ref _since, Nobody, since) == since)
         {
             _keptAt = _time.GetTimestamp();
-            _onPool = _onPool == TimeSpan.Zero ? OnPoolMin : _onPool * 2 < OnPoolMax ? _onPool * 2 : OnPoolMax;
+            _onPool = _onPool == TimeSpan.Zero ? OnPoolMin : Delays.Backoff(_onPool, OnPoolMax, earlierFailures: 1);
             Start();
         }
         bool isQuiet = since == Nobody && _wakes == _wakesSeen;

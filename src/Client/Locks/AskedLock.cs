@@ -13,6 +13,13 @@ internal sealed record LockWish(string Name, LockMode Mode)
 
     /// <summary>Request of a lock whose work needs this one too; 0: none.</summary>
     public ulong FirstOfWork { get; init; }
+
+    /// <summary>A candidacy in a leader election: waiting for it blocks no other work of the program.</summary>
+    public bool IsElection { get; init; }
+
+    /// <summary>The request as the daemon gets it.</summary>
+    public LockAcquire ToRequest(ulong number, bool keeps) =>
+        new() { Request = number, Name = Name, Mode = Mode, NoWait = NoWait, Keeps = keeps, Slots = (uint)Slots, Besides = FirstOfWork };
 }
 
 /// <summary>What became of a question for locks. Neither: the session is over, and another one has to ask again.</summary>

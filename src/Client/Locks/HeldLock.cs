@@ -24,12 +24,20 @@ public sealed class HeldLock : IAsyncDisposable
     /// Higher than that of every earlier holder whom this one keeps out, also after a restart of all nodes. Send it along with all that is written elsewhere: a store that has seen a higher
     /// number and refuses this one is safe even from a program that was frozen, and does not know yet that another one has the lock.
     /// </summary>
+    /// <remarks>
+    /// Tokens exceed 2^53. Send and store them as 64-bit integers or as strings: JavaScript, Lua and many JSON parsers round such
+    /// numbers, so that successive tokens compare as equal and a stale writer is accepted.
+    /// </remarks>
     public ulong FencingToken { get; }
 
     /// <summary>
     /// Cancelled when the lock is lost: by this program's own clock, and before another one can get it; also when its client is disposed of. Stop then. It says nothing of a lock that was given back.
     /// Each lock has its own: what one part of a program does when it hears of a loss does not keep the news from others.
     /// </summary>
+    /// <remarks>
+    /// Cancellation does not depend on the thread pool, and callbacks run on threads of the SDK. An exception from a callback is
+    /// reported through <see cref="ClientTelemetry"/>.
+    /// </remarks>
     public CancellationToken Lost => _session.LostOf(_request, this);
 
     /// <summary>
@@ -49,8 +57,8 @@ public sealed class HeldLock : IAsyncDisposable
 
     internal AskedLock Asked { get; }
 
-    /// <summary>Of <see cref="Lost"/>, once somebody has asked for it. The session's.</summary>
-    internal CancellationTokenSource? Loss { get; set; }
+    /// <summary>Created when somebody first asks to be notified of a loss. Guarded by the session's lock.</summary>
+    internal LossSignals? Loss { get; set; }
 
     /// <summary>It was lost, and not given back.</summary>
     internal bool IsLost => _session.HasLost(_request, this);
@@ -87,6 +95,16 @@ public sealed class HeldLock : IAsyncDisposable
         _session.Release(_request, this);
         return ValueTask.CompletedTask;
     }
+
+    /// <summary>A token like <see cref="Lost"/> that callbacks on <see cref="Lost"/> cannot delay.</summary>
+    internal CancellationToken NewLostToken()
+    {
+        var source = new CancellationTokenSource();
+        return TryCancelOnLoss(source) ? source.Token : new CancellationToken(canceled: true);
+    }
+
+    /// <summary>Cancels the source when this lock is lost. False: it is lost already.</summary>
+    internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_request, this, source);
 
     private MembershipException Gone() => new(MembershipReason.NotPossibleNow, $"Lock {Name}: this program does not have it any more.");
 }

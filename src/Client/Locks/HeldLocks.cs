@@ -13,7 +13,7 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
         _locks = locks;
 
         // Of all: those that are given back one by one say nothing any more.
-        _lost = new Lazy<CancellationToken>(() => CancellationTokenSource.CreateLinkedTokenSource([.. _locks.Select(static held => held.Lost)]).Token);
+        _lost = new Lazy<CancellationToken>(CreateLost);
     }
 
     /// <inheritdoc/>
@@ -38,5 +38,11 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var held in _locks) await held.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private CancellationToken CreateLost()
+    {
+        var source = new CancellationTokenSource();
+        return _locks.All(held => held.TryCancelOnLoss(source)) ? source.Token : new CancellationToken(canceled: true);
     }
 }

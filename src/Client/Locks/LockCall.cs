@@ -1,4 +1,4 @@
-using System.Threading.Channels;
+using System.Security;
 using Grpc.Core;
 using Membership.V1;
 
@@ -7,16 +7,14 @@ namespace Membership.Client;
 /// <summary>One call of <c>LockService.Hold</c>: carries what its session says, asks for time, and brings the answers.</summary>
 internal sealed class LockCall
 {
-    private static readonly WriteOptions MoreFollows = new(WriteFlags.BufferHint);
+    private const string Operation = "Holding locks";
 
     private readonly LockSession _session;
     private readonly MembershipClientOptions _options;
     private readonly LaneAddress? _lanes;
-    private readonly bool _moves;
     private readonly TimeSpan _pause;
     private readonly AsyncDuplexStreamingCall<HoldRequest, HoldResponse> _call;
-    private readonly Channel<HoldRequest?> _outbox;
-    private readonly TaskCompletionSource _hasWay = new(TaskCreationOptions.RunContinuationsAsynchronously);   // it is known where requests go
+    private readonly LockWriter _writer;
     private volatile Lane? _lane;   // there; null: by the call
     private volatile bool _isDropped;
 
@@ -28,18 +26,17 @@ internal sealed class LockCall
     /// <param name="pause">Before it says that it did not reach the daemon.</param>
     public LockCall(LockService.LockServiceClient service, LockSession session, MembershipClientOptions options, LaneAddress? lanes, bool moves, TimeSpan pause)
     {
-        (_session, _options, _lanes, _moves, _pause) = (session, options, lanes, moves, pause);
+        (_session, _options, _lanes, _pause) = (session, options, lanes, pause);
         _call = service.Hold(cancellationToken: CancellationToken.None);
-        // On a lane whoever says something writes it himself: one thread less for each lock.
-        _outbox = Channel.CreateUnbounded<HoldRequest?>(new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = lanes is not null });
-        Writing = WriteAsync();
+        _writer = new LockWriter(_call.RequestStream, asked => session.UntilAsk(this, asked), moves, options.TimeProvider, Fail);
+        if (lanes is null) _writer.Start(null);
         Reading = ReadAsync();
     }
 
     /// <summary>Completes when nothing is sent any more.</summary>
-    public Task Writing { get; }
+    public Task Writing => _writer.Finished;
 
-    /// <summary>Completes when the daemon has ended the call.</summary>
+    /// <summary>Completes when the daemon has ended the call. Never fails.</summary>
     public Task Reading { get; }
 
     /// <summary>By which another node knows the session; null: this daemon gave it none yet.</summary>
@@ -49,19 +46,19 @@ internal sealed class LockCall
     public bool WasConnected { get; private set; }
 
     /// <summary>Never waits. After the end nobody hears it.</summary>
-    public void Send(HoldRequest request) => _outbox.Writer.TryWrite(request);
+    public void Send(HoldRequest request) => _writer.Send(request);
 
     /// <summary>Asks for time once more, out of turn.</summary>
-    public void Ask(long now) => Send(new HoldRequest { Ask = new LockAsk { Sent = (ulong)now, Moves = _moves } });
+    public void Ask(long now) => Send(_writer.Renewal(now));
 
     /// <summary>Goes on here for a session of another daemon.</summary>
     public void Resume(string session) => Send(new HoldRequest { Resume = new LockResume { Session = session } });
 
     /// <summary>There may be something to ask time for.</summary>
-    public void Wake() => _outbox.Writer.TryWrite(null);
+    public void Wake() => _writer.Wake();
 
     /// <summary>That was all: the daemon frees what is left.</summary>
-    public void Complete() => _outbox.Writer.TryComplete();
+    public void Complete() => _writer.Complete();
 
     /// <summary>Ends it without a word: a daemon that took it for an end in good order would free all locks at once.</summary>
     public void Drop()
@@ -69,8 +66,11 @@ internal sealed class LockCall
         _isDropped = true;
         _lane?.Dispose();
         _call.Dispose();
-        Complete();
+        _writer.Abort();
     }
+
+    /// <summary>The writer has stopped on a defect, so the lease cannot be renewed over this call.</summary>
+    private void Fail(Exception defect) => _session.OnEnded(this, MembershipException.Unexpected(defect, Operation));
 
     private async Task ReadAsync()
     {
@@ -80,76 +80,50 @@ internal sealed class LockCall
             while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
                 WasConnected = true;
-                if (_call.ResponseStream.Current.Opened is { } opened)
-                {
-                    Name = opened.Session;
-                    if (_lanes is not null && !opened.Lane.IsEmpty) _lane = await Lane.TakeAsync(_lanes, opened.Lane, _options.CallTimeout, CancellationToken.None).ConfigureAwait(false);
-                    if (_isDropped) _lane?.Dispose();
-                    _hasWay.TrySetResult();
-                    _session.OnOpened(this);
-                    if (_lane is not { } lane) continue;
-                    if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);   // the only processor is needed for the answer
-                    using var reading = new LaneReader(lane, response => new Taken(null, _session.Take(this, HoldResponse.Parser.ParseFrom(response))), _options.TimeProvider);
-                    await reading.RunAsync().ConfigureAwait(false);   // after its end the call says why
-                }
+                if (_call.ResponseStream.Current.Opened is { } opened) await OnOpenedAsync(opened).ConfigureAwait(false);
                 else _session.Take(this, _call.ResponseStream.Current)?.GoOn(isHere: false);
             }
 
-            failure = new MembershipException(MembershipReason.Unavailable, "Holding locks: the daemon ended the call.");
+            failure = new MembershipException(MembershipReason.Unavailable, $"{Operation}: the daemon ended the call.");
         }
         catch (RpcException broken)
         {
-            failure = MembershipException.From(broken, "Holding locks");
+            failure = MembershipException.From(broken, Operation);
+        }
+        catch (SecurityException untrusted)
+        {
+            failure = new MembershipException(MembershipReason.Denied, $"{Operation}: {untrusted.Message}", untrusted);
+        }
+        catch (Exception defect)
+        {
+            failure = MembershipException.Unexpected(defect, Operation);
         }
 
-        _hasWay.TrySetResult();
         if (!WasConnected) await Task.Delay(_pause, _options.TimeProvider).ConfigureAwait(false);
-        _session.OnEnded(this, failure);
+        BackgroundWork.Run(() => _session.OnEnded(this, failure));
+        _writer.Abort();
     }
 
-    private async Task WriteAsync()
+    /// <summary>Switches to the lane if one is offered, and reads it to its end. The call then reports why it ended.</summary>
+    private async Task OnOpenedAsync(LockOpened opened)
     {
-        try
+        Name = opened.Session;
+        if (_lanes is not null)
         {
-            if (_lanes is not null) await _hasWay.Task.ConfigureAwait(false);
-            var asked = 0L;
-            using var nextAsk = _options.TimeProvider.CreateTimer(static call => ((LockCall)call!).Wake(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);   // given in the same line
-            while (true)
-            {
-                var untilAsk = _session.UntilAsk(this, asked);
-                if (untilAsk == TimeSpan.Zero)
-                {
-                    asked = _options.TimeProvider.GetTimestamp();
-                    await WriteAsync(new HoldRequest { Ask = new LockAsk { Sent = (ulong)asked, Moves = _moves } }, othersFollow: false).ConfigureAwait(false);
-                    untilAsk = _session.UntilAsk(this, asked);
-                }
-
-                if (_outbox.Reader.TryRead(out var request))
-                {
-                    if (request is null) continue;
-                    await WriteAsync(request, _outbox.Reader.TryPeek(out var next) && next is not null).ConfigureAwait(false);
-                    continue;
-                }
-
-                // A timer drops the part of a millisecond, and would be due again and again until that has passed.
-                if (untilAsk != Timeout.InfiniteTimeSpan) nextAsk.Change(TimeSpan.FromMilliseconds(Math.Ceiling(untilAsk.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
-                if (!await _outbox.Reader.WaitToReadAsync().ConfigureAwait(false)) break;
-            }
-
-            if (_isDropped) return;
-            if (_lane is { } lane) await lane.CompleteAsync().ConfigureAwait(false);
-            else await _call.RequestStream.CompleteAsync().ConfigureAwait(false);
+            if (!opened.Lane.IsEmpty)
+                _lane = await Lane.TakeAsync(_lanes, opened.Lane, _options.CallTimeout, CancellationToken.None).ConfigureAwait(false);
+            if (_isDropped) _lane?.Dispose();
+            _writer.Start(_lane);
         }
-        catch (Exception ended) when (CallEnd.IsSeenIn(ended))
-        {
-            // The reader gets the status of the call.
-        }
+
+        _session.OnOpened(this);
+        if (_lane is not { } lane) return;
+        if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);   // the only processor is needed for the answer
+
+        // A caller that blocks the reading thread must be replaced without the thread pool, or no renewal would be read.
+        using var reading = new LaneReader(lane, Take, TimerThread.ForShortCallbacks(_options.TimeProvider));
+        await reading.RunAsync().ConfigureAwait(false);
     }
 
-    private ValueTask WriteAsync(HoldRequest request, bool othersFollow)
-    {
-        if (_lane is { } lane) return lane.WriteAsync(request, othersFollow);
-        _call.RequestStream.WriteOptions = othersFollow ? MoreFollows : WriteOptions.Default;
-        return new ValueTask(_call.RequestStream.WriteAsync(request, CancellationToken.None));
-    }
+    private Taken Take(ReadOnlySpan<byte> response) => new(null, _session.Take(this, HoldResponse.Parser.ParseFrom(response)));
 }

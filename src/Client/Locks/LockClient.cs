@@ -38,7 +38,7 @@ public sealed class LockClient : IAsyncDisposable
     /// <summary>Waits until this program alone has a lock.</summary>
     /// <param name="name">1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Ends the waiting; the program has the lock then neither now nor later.</param>
-    /// <exception cref="MembershipException">The daemon cannot be reached for longer than the options allow, or refuses.</exception>
+    /// <exception cref="MembershipException">The daemon cannot be reached for longer than the options allow, refuses, or fails repeatedly with an internal error.</exception>
     public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Waits until this program alone has several locks: all of them, or none. Two programs that ask so never wait for each other in a circle, whatever the order of the names.</summary>
@@ -109,10 +109,10 @@ public sealed class LockClient : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(lead);
         while (true)
         {
-            var held = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+            var held = await AcquireLeadershipAsync(name, cancellationToken).ConfigureAwait(false);
             await using (held.ConfigureAwait(false))
             {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, cancellationToken);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), cancellationToken);
                 try
                 {
                     await lead(held, either.Token).ConfigureAwait(false);
@@ -171,7 +171,7 @@ public sealed class LockClient : IAsyncDisposable
         var all = await ListAsync(null, cancellationToken).ConfigureAwait(false);
         LockSession? session;
         lock (_gate) session = _session;
-        return LockWaits.Explain(name, all, session?.FindIn(all.Locks));
+        return LockWaits.Explain(name, all, session?.FindIn(all.Locks), session?.Elections() ?? []);
     }
 
     /// <summary>Gives all locks back; there are no more. Disposing the <see cref="MembershipClient"/> does it.</summary>
@@ -182,6 +182,10 @@ public sealed class LockClient : IAsyncDisposable
         if (last is not null) await last.DisposeAsync().ConfigureAwait(false);
         _daemons.Dispose();
     }
+
+    /// <summary>Waits until this program is elected. Deadlock reports ignore this wait.</summary>
+    internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
+        (await WaitAsync([new LockWish(name, LockMode.Exclusive) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Takes all locks from a program; for <c>mbr</c>.</summary>
     internal Task RevokeAsync(uint node, uint session, CancellationToken cancellationToken) =>
@@ -235,6 +239,7 @@ public sealed class LockClient : IAsyncDisposable
 
             if (session.Failure is not { } failure || failure.Word == ServerWords.LocksLost) continue;   // the next session asks anew
             _daemons.Leave(session.Daemon);
+            if (session.HasGivenUp) throw failure;
             if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // the first that answers will do
             unreached = 0;
             reconnect ??= new Reconnect(_options, _random());

@@ -3,6 +3,17 @@ namespace Membership.Client;
 /// <content>Locks that were given back and are kept, until somebody else wants them or they are old.</content>
 internal sealed partial class LockSession
 {
+    /// <summary>A semaphore has no use for it: whoever wants a slot could not tell whom to ask. Further locks of the same work rarely come back alone.</summary>
+    private bool Keeps(LockWish wish) => _options.KeepsLocks && wish is { Slots: 1, FirstOfWork: 0 };
+
+    /// <summary>Work that waits for a further lock has use for those it has: others would wait for it, and not for a word of this program.</summary>
+    private void Use(ulong firstOfWork)
+    {
+        if (!_locks.TryGetValue(firstOfWork, out var first) || first.IsWanted || !Keeps(first.Wish)) return;
+        first.IsWanted = true;
+        SendUse(firstOfWork);
+    }
+
     private HeldLock? TakeKept(LockWish wish) =>
         Left <= TimeSpan.Zero || !Keeps(wish) || !_kept.Remove((wish.Name, wish.Mode), out var request) ? null : _locks[request].Begin(this, request);
 

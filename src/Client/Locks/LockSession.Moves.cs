@@ -6,6 +6,7 @@ namespace Membership.Client;
 /// <content>The way of a session from one daemon to the next.</content>
 internal sealed partial class LockSession
 {
+    private readonly InternalErrorSeries _internalErrors;
     private LockCall? _former;               // being left; ended when the next daemon has all locks
     private long _leftAt;                    // a time stamp: the last question to it
     private HashSet<ulong>? _foundThere;     // while it is: what the next daemon said that the session has
@@ -13,6 +14,9 @@ internal sealed partial class LockSession
     private int _othersLeft;                 // daemons that were not tried yet
     private LockCall? _next;                 // to another daemon, which has not answered yet: while the session's own stops, it answers still
     private Task? _preparing;                // the next daemon
+
+    /// <summary>The session has ended because one daemon after another failed with an internal error.</summary>
+    public bool HasGivenUp => _internalErrors.IsExhausted;
 
     /// <summary>A call to another daemon is answered: if it is the one that the session waits for, it goes there.</summary>
     public void OnOpened(LockCall call)
@@ -66,6 +70,17 @@ internal sealed partial class LockSession
         if (_granted > 0) _alarm.CancelAfter(Left > TimeSpan.Zero ? Left : TimeSpan.Zero);
     }
 
+    /// <summary>Counts an internal error. A session that holds locks would otherwise move between failing daemons for ever.</summary>
+    private bool GivesUpOn(MembershipException failure)
+    {
+        lock (_gate)
+        {
+            if (failure.Reason is not MembershipReason.Internal) return false;
+            _internalErrors.Add(_time.GetElapsedTime(0));
+            return _internalErrors.IsExhausted;
+        }
+    }
+
     private bool MayMove([NotNullWhen(true)] out string? name)
     {
         name = (_former ?? _call).Name;
@@ -80,8 +95,8 @@ internal sealed partial class LockSession
             if (_foundThere is not { } found) return;
 
             // To end and to begin a call takes long on a busy machine, and the question for time waits for this lock.
-            if (_former is { } left) _ = Task.Run(left.Drop);
-            (_former, _foundThere, _moves, _preparing) = (null, null, 0, Task.Run(_daemons.PrepareNextAsync));
+            if (_former is { } left) _ = Task.Run(() => BackgroundWork.Run(left.Drop));
+            (_former, _foundThere, _moves, _preparing) = (null, null, 0, BackgroundWork.Start(_daemons.PrepareNextAsync));
             if (_locks.All(entry => !entry.Value.IsGranted || found.Contains(entry.Key)))
             {
                 foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);

@@ -23,12 +23,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly Dictionary<ulong, AskedLock> _locks = [];
     private readonly Dictionary<(string Name, LockMode Mode), ulong> _kept = [];
     private readonly List<AskedLock> _toTell = [];   // granted in this moment
+    private readonly RequestNumbers _numbers = new();
     private readonly CancellationTokenSource _alarm;   // when the time is over
     private LockCall _call;
     private long _asked;        // the newest question that was answered, as a time stamp
     private TimeSpan _run;      // from then on
     private TimeSpan _askPause = AskPace.Shortest;
-    private ulong _lastRequest;
     private int _granted;
     private bool _isOver;
     private bool _isClosing;
@@ -36,7 +36,8 @@ internal sealed partial class LockSession : IAsyncDisposable
     public LockSession(LockDaemons daemons, MembershipClientOptions options)
     {
         (_daemons, _options, _time) = (daemons, options, options.TimeProvider);
-        _alarm = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
+        _alarm = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
+        _internalErrors = new InternalErrorSeries(options);
         _alarm.Token.UnsafeRegister(static session => ((LockSession)session!).End(null), this);
         Daemon = _daemons.CurrentIndex;
         lock (_gate) _call = Open(TimeSpan.Zero);
@@ -73,7 +74,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             {
                 var wish = i == 0 ? wishes[0] : wishes[i] with { FirstOfWork = wanted[0].Request };
                 if (_kept.TryGetValue((wish.Name, wish.Mode), out var own)) GiveBack(own);   // else it would wait for itself
-                wanted[i] = (++_lastRequest, _locks[_lastRequest] = new AskedLock(wish));
+                var request = _numbers.Next(wish);
+                wanted[i] = (request, _locks[request] = new AskedLock(wish));
             }
         }
 
@@ -141,9 +143,20 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (held.Loss is { } known) return known.Token;
+            if (held.Loss?.Known is { } known) return known;
             if (!IsHolder(request, held)) return CancellationToken.None;   // it was given back
-            return _isOver ? new CancellationToken(true) : (held.Loss = new CancellationTokenSource()).Token;
+            return _isOver ? new CancellationToken(true) : (held.Loss ??= new LossSignals()).CreateLost();
+        }
+    }
+
+    /// <summary>See <see cref="HeldLock.TryCancelOnLoss"/>.</summary>
+    public bool TryCancelOnLoss(ulong request, HeldLock held, CancellationTokenSource source)
+    {
+        lock (_gate)
+        {
+            if (!IsHolder(request, held)) return true;   // a released lock is never lost
+            if (!_isOver) (held.Loss ??= new LossSignals()).Add(source);
+            return !_isOver;
         }
     }
 
@@ -157,13 +170,20 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
+    /// <summary>Names for which this session leads or is a candidate in an election.</summary>
+    public HashSet<string> Elections()
+    {
+        lock (_gate) return [.. _locks.Values.Where(static entry => entry.Wish.IsElection).Select(static entry => entry.Wish.Name)];
+    }
+
     /// <summary>Ends all work under the locks, gives them back, and returns when the daemon has heard it.</summary>
     public async ValueTask DisposeAsync()
     {
         LockCall last;
         TimeSpan left;
         bool isInUse;
-        lock (_gate) (last, left, isInUse, _isClosing) = (_call, Left < _options.CallTimeout ? Left : _options.CallTimeout, _locks.Values.Any(static entry => entry.Holder is not null), true);
+        lock (_gate) (last, left, isInUse, _isClosing) = (_call, Left, _locks.Values.Any(static entry => entry.Holder is not null), true);
+        if (left > Delays.AsPause(_options.CallTimeout)) left = Delays.AsPause(_options.CallTimeout);
 
         // Nobody else gets them before all here have heard it, or their time is over.
         var hearing = Stop(null);
@@ -227,7 +247,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (call != _call) return;
         }
 
-        if (failure.Word == ServerWords.LocksLost || !TryMove()) End(failure);
+        if (failure.Word == ServerWords.LocksLost || GivesUpOn(failure) || !TryMove()) End(failure);
     }
 
     /// <summary>Until time is to be asked for again; zero: now; infinite: there is nothing to have time for.</summary>
@@ -314,31 +334,16 @@ internal sealed partial class LockSession : IAsyncDisposable
         entry.IsGranted = true;
         entry.Begin(this, request);
         if (_granted++ == 0) _alarm.CancelAfter(Left);
-        _preparing ??= Task.Run(_daemons.PrepareNextAsync);
+        _preparing ??= BackgroundWork.Start(_daemons.PrepareNextAsync);
         _toTell.Add(entry);
     }
 
     private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.Holder == held;
 
-    /// <summary>A semaphore has no use for it: whoever wants a slot could not tell whom to ask. Further locks of the same work rarely come back alone.</summary>
-    private bool Keeps(LockWish wish) => _options.KeepsLocks && wish is { Slots: 1, FirstOfWork: 0 };
-
-    /// <summary>Work that waits for a further lock has use for those it has: others would wait for it, and not for a word of this program.</summary>
-    private void Use(ulong firstOfWork)
-    {
-        if (!_locks.TryGetValue(firstOfWork, out var first) || first.IsWanted || !Keeps(first.Wish)) return;
-        first.IsWanted = true;
-        SendUse(firstOfWork);
-    }
-
     private HoldRequest Question((ulong Request, AskedLock Entry)[] wanted) =>
         wanted is [var only] ? new HoldRequest { Acquire = Asked(only) } : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { wanted.Select(Asked) } } };
 
-    private LockAcquire Asked((ulong Request, AskedLock Entry) one)
-    {
-        var wish = one.Entry.Wish;
-        return new LockAcquire { Request = one.Request, Name = wish.Name, Mode = wish.Mode, NoWait = wish.NoWait, Keeps = Keeps(wish), Slots = (uint)wish.Slots, Besides = wish.FirstOfWork };
-    }
+    private LockAcquire Asked((ulong Request, AskedLock Entry) one) => one.Entry.Wish.ToRequest(one.Request, Keeps(one.Entry.Wish));
 
     private void Refuse(LockRefused refused)
     {
@@ -375,7 +380,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (_isOver) return Task.CompletedTask;
             (_isOver, Failure) = (true, failure);
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
-            hearing = Task.WhenAll(_locks.Values.Select(static entry => entry.Holder?.Loss?.CancelAsync()).OfType<Task>());   // each on its own thread of the pool
+            hearing = CallbackThreads.Cancel(_locks.Values.SelectMany(static entry => entry.Holder?.Loss?.Sources ?? []).ToHashSet());
         }
 
         foreach (var entry in waiting) entry.Refuse(null);

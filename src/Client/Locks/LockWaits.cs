@@ -15,8 +15,10 @@ internal static class LockWaits
     /// <param name="name">Of the lock.</param>
     /// <param name="all">All locks.</param>
     /// <param name="own">A lock of the program that wants it; null: it has none.</param>
-    public static string Explain(string name, ListLocksResponse all, V1.LockPlace? own)
+    /// <param name="ownElections">Names of the elections in which that program takes part.</param>
+    public static string Explain(string name, ListLocksResponse all, V1.LockPlace? own, HashSet<string> ownElections)
     {
+        MarkElections(all.Locks, ownElections);
         var holder = all.Locks.FirstOrDefault(status => status.Name == name)?.Holders.FirstOrDefault();
         if (!all.Quorate) return $"{name}: this node gives no locks now, for it is in no view that has quorum and knows them.";
         if (holder is null) return all.Clear ? $"{name}: nobody has it." : $"{name}: a node that was lost may have it until its time is over.";
@@ -24,6 +26,7 @@ internal static class LockWaits
         if (own is null) return $"{name}: program {holder.Session} of node {holder.Node} has it.";
         var self = ProgramOf(own);
         if (ProgramOf(holder) == self) return $"{name}: this program has it itself. Locks know no nesting: who asks for a name twice waits for himself.";
+        if (ownElections.Contains(name)) return $"{name}: program {holder.Session} of node {holder.Node} leads; this program is a standby.";
         var circle = holder.Slots > 1 ? null : Circle(self, [new LockWait(self, name, ProgramOf(holder)), .. Of(all.Locks)]);
         if (circle is null) return $"{name}: program {holder.Session} of node {holder.Node} has it, and waits for no lock of this program.";
         var way = circle.Skip(1).Select(wait => $"which waits for {wait.Name}, which {(wait.Holder == self ? "this program" : $"program {wait.Holder.Session} of node {wait.Holder.Node}")} has");
@@ -49,6 +52,13 @@ internal static class LockWaits
         return circles;
     }
 
+    /// <summary>An older daemon does not report elections. A program still knows its own, and takes the other waiters for candidates.</summary>
+    private static void MarkElections(IEnumerable<LockStatus> locks, HashSet<string> ownElections)
+    {
+        var waiting = locks.Where(status => ownElections.Contains(status.Name)).SelectMany(static status => status.Waiting);
+        foreach (var place in waiting.Where(static place => !place.HasElection)) place.Election = true;
+    }
+
     /// <summary>Without those that wait for a program that waits for nobody: they are in no circle, and nearly all are such.</summary>
     private static int RemoveEnds(List<LockWait> waits)
     {
@@ -56,8 +66,10 @@ internal static class LockWaits
         return waits.RemoveAll(wait => !waiting.Contains(wait.Holder));
     }
 
+    /// <summary>The edges of the wait-for graph. A standby's wait in an election is none: its other work continues.</summary>
     private static IEnumerable<LockWait> Of(IEnumerable<LockStatus> locks) => locks.SelectMany(static status =>
-        status.Waiting.Concat(status.Holders.Where(static holder => holder.Wants != LockMode.Unspecified)).SelectMany(entry =>
+        status.Waiting.Where(static waiter => !waiter.Election)
+            .Concat(status.Holders.Where(static holder => holder.Wants != LockMode.Unspecified)).SelectMany(entry =>
             status.Holders.Where(holder => !holder.Keeps && !holder.Lost && ProgramOf(holder) != ProgramOf(entry) && !IsOneOfMany(holder, entry)).Select(holder => new LockWait(ProgramOf(entry), status.Name, ProgramOf(holder)))));
 
     /// <summary>Whoever of them ends first makes room: that is no waiting for this one.</summary>

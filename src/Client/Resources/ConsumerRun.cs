@@ -25,7 +25,7 @@ internal sealed class ConsumerRun : IDisposable
     public ConsumerRun(FailoverHold hold, Func<FailoverHold, CancellationToken, Task> run, Task earlier, Action changed, TimeProvider time)
     {
         (Hold, _time) = (hold.Number, time);
-        _stop = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        _stop = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(time));
         Life = LiveAsync(hold, run, earlier, changed);
     }
 
@@ -77,7 +77,7 @@ internal sealed class ConsumerRun : IDisposable
     /// <summary>After <see cref="Life"/> has ended.</summary>
     public void Dispose() => _stop.Dispose();
 
-    // On a thread of the pool: what users have registered with the token must not hold up the one that hears the daemon.
+    // Through the timer: the application's callbacks on the token must not hold up the thread that reads from the daemon.
     private void Cancel()
     {
         lock (_gate)

@@ -62,7 +62,7 @@ internal static class WakeUps
 
         void Write()
         {
-            int round;
+            long round;
             do
             {
                 round = calls.BeginRound();

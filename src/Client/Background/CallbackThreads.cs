@@ -1,0 +1,74 @@
+namespace Membership.Client;
+
+/// <summary>Runs application callbacks outside the thread pool. A callback that blocks does not hold up the others.</summary>
+/// <remarks>Threads exist only while there is work: more are started whenever callbacks are queued and too few threads are free.</remarks>
+internal sealed class CallbackThreads
+{
+    /// <summary>Threads that are started ahead of need, so that many blocking callbacks do not wait for one start after another.</summary>
+    private const int SparesMax = 4;
+
+    private readonly Lock _gate = new();
+    private readonly Queue<Action> _queued;
+    private int _free = 1;   // starting, or between two callbacks
+    private int _busy;
+
+    private CallbackThreads(IEnumerable<Action> callbacks) => _queued = new Queue<Action>(callbacks);
+
+    /// <summary>Runs one callback on a thread of its own. Its exception goes to <see cref="BackgroundWork"/>.</summary>
+    public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
+
+    /// <summary>Cancels the sources. On return every token is cancelled; the task completes when all their callbacks have returned.</summary>
+    /// <remarks><see cref="CancellationTokenSource.CancelAsync"/> would run the callbacks, and so cancel linked tokens, on the pool.</remarks>
+    public static Task Cancel(IReadOnlyCollection<CancellationTokenSource> sources)
+    {
+        if (sources.Count == 0) return Task.CompletedTask;
+        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var running = sources.Count;
+        new CallbackThreads(sources.Select(CancellationOf)).StartThread();
+        foreach (var source in sources) SpinWait.SpinUntil(() => source.IsCancellationRequested);
+        return finished.Task;
+
+        Action CancellationOf(CancellationTokenSource source) => () =>
+        {
+            BackgroundWork.Run(source.Cancel);
+            if (Interlocked.Decrement(ref running) == 0) finished.SetResult();
+        };
+    }
+
+    private void StartThread()
+    {
+        try
+        {
+            new Thread(Work) { IsBackground = true, Name = "membership callback" }.UnsafeStart();
+        }
+        catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
+        {
+            // The process is at its thread limit. A loss must still be reported, even if one callback then waits for another.
+            BackgroundWork.Report(refused);
+            Work();
+        }
+    }
+
+    private void Work()
+    {
+        while (TakeNext(out var spares) is { } callback)
+        {
+            for (; spares > 0; spares--) StartThread();
+            BackgroundWork.Run(callback);
+            lock (_gate) (_busy, _free) = (_busy - 1, _free + 1);
+        }
+    }
+
+    private Action? TakeNext(out int spares)
+    {
+        lock (_gate)
+        {
+            (_free, spares) = (_free - 1, 0);
+            if (!_queued.TryDequeue(out var callback)) return null;
+            _busy++;
+            spares = Math.Max(0, Math.Min(Math.Min(_busy, SparesMax), _queued.Count) - _free);
+            _free += spares;
+            return callback;
+        }
+    }
+}

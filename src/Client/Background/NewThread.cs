@@ -1,0 +1,20 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+
+namespace Membership.Client;
+
+/// <summary>Awaiting this value continues the method on a thread of its own, where it may block without using the thread pool.</summary>
+[SuppressMessage("Performance", "CA1822", Justification = "The awaiter pattern requires instance members.")]
+internal readonly struct NewThread : INotifyCompletion
+{
+    public bool IsCompleted => false;
+
+    public NewThread GetAwaiter() => this;
+
+    public void OnCompleted(Action continuation) => CallbackThreads.Run(continuation);
+
+    public void GetResult()
+    {
+        // The change of threads has no result.
+    }
+}

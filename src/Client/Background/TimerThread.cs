@@ -1,0 +1,149 @@
+using System.Diagnostics;
+
+namespace Membership.Client;
+
+/// <summary>The system clock with timers that do not need the thread pool, which the application may have blocked.</summary>
+/// <remarks>The process has two, each with one thread, so that work in a short callback cannot delay the expiry of a lease.</remarks>
+internal sealed class TimerThread : TimeProvider
+{
+    private const long Never = long.MaxValue;
+
+    private static readonly TimerThread Inline = new(static callback => callback());
+    private static readonly TimerThread Detached = new(CallbackThreads.Run);
+
+    private readonly Lazy<Schedule> _schedule = new(static () => new Schedule());
+    private readonly Action<Action> _invoke;
+
+    private TimerThread(Action<Action> invoke) => _invoke = invoke;
+
+    /// <summary>For SDK callbacks that never block: they run on the timer thread. A custom provider keeps its own timers.</summary>
+    public static TimeProvider ForShortCallbacks(TimeProvider time) => time == System ? Inline : time;
+
+    /// <summary>For callbacks that may block: they run on <see cref="CallbackThreads"/>. A custom provider keeps its own timers.</summary>
+    public static TimeProvider ForBlockingCallbacks(TimeProvider time) => time == System ? Detached : time;
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        Action run = () => callback(state);
+        var timer = new Entry(_schedule.Value, () => _invoke(run));
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    /// <summary>One timer. Its state is guarded by the schedule's lock.</summary>
+    private sealed class Entry(Schedule schedule, Action fire) : ITimer
+    {
+        public Action Fire { get; } = fire;
+
+        /// <summary>In ticks since the schedule was created.</summary>
+        public long DueAt { get; set; }
+
+        /// <summary>Zero or less: the timer fires once.</summary>
+        public TimeSpan Period { get; set; }
+
+        public bool IsDisposed { get; set; }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => schedule.Change(this, dueTime, period);
+
+        public void Dispose() => schedule.Remove(this);
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+
+    /// <summary>The armed timers. Every lock operation changes one, so a change takes constant time and rarely wakes the thread.</summary>
+    private sealed class Schedule
+    {
+        private readonly object _gate = new();
+        private readonly HashSet<Entry> _armed = [];
+        private readonly long _origin = Stopwatch.GetTimestamp();
+        private long _wakeAt = Never;
+
+        public Schedule() => new Thread(Run) { IsBackground = true, Name = "membership timer" }.UnsafeStart();
+
+        private long Now => Stopwatch.GetElapsedTime(_origin).Ticks;
+
+        public bool Change(Entry timer, TimeSpan dueTime, TimeSpan period)
+        {
+            lock (_gate)
+            {
+                if (timer.IsDisposed) return false;
+                if (dueTime == Timeout.InfiniteTimeSpan)
+                {
+                    _armed.Remove(timer);
+                    return true;
+                }
+
+                (timer.DueAt, timer.Period) = (After(Now, dueTime), period);
+                _armed.Add(timer);
+                if (timer.DueAt >= _wakeAt) return true;
+                _wakeAt = timer.DueAt;
+                Monitor.Pulse(_gate);
+                return true;
+            }
+        }
+
+        public void Remove(Entry timer)
+        {
+            lock (_gate)
+            {
+                timer.IsDisposed = true;
+                _armed.Remove(timer);
+            }
+        }
+
+        private static long After(long now, TimeSpan delay) => now + Math.Min(delay.Ticks, Never - now);
+
+        private void Run()
+        {
+            List<Entry> due = [];
+            while (true)
+            {
+                WaitForDue(due);
+                FireAll(due);
+            }
+        }
+
+        private static void FireAll(List<Entry> due)
+        {
+            foreach (var timer in due) BackgroundWork.Run(timer.Fire);
+            due.Clear();
+        }
+
+        private void WaitForDue(List<Entry> due)
+        {
+            lock (_gate)
+            {
+                while (due.Count == 0)
+                {
+                    var now = Now;
+                    if (now >= _wakeAt) TakeDue(now, due);
+                    else Monitor.Wait(_gate, (int)Math.Min(((_wakeAt - now) / TimeSpan.TicksPerMillisecond) + 1, int.MaxValue));
+                }
+            }
+        }
+
+        private void TakeDue(long now, List<Entry> due)
+        {
+            _wakeAt = Never;
+            foreach (var timer in _armed)
+            {
+                if (timer.DueAt <= now)
+                {
+                    due.Add(timer);
+                    timer.DueAt = timer.Period > TimeSpan.Zero ? After(now, timer.Period) : Never;
+                }
+
+                _wakeAt = Math.Min(_wakeAt, timer.DueAt);
+            }
+
+            foreach (var timer in due)
+            {
+                if (timer.DueAt == Never) _armed.Remove(timer);
+            }
+        }
+    }
+}

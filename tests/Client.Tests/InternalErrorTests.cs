@@ -1,0 +1,128 @@
+using Grpc.Core;
+using Membership.Grpc.Server;
+using Membership.V1;
+using Xunit;
+
+namespace Membership.Client.Tests;
+
+/// <summary>A daemon that accepts every stream and then fails with a defect: each reconnect loop gives up and names the error.</summary>
+public sealed class InternalErrorTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("client-");
+    private GrpcServer _server = null!;   // set by InitializeAsync
+    private int _attempts;
+
+    private string Socket => Path.Combine(_directory.FullName, "api.sock");
+
+    public async Task InitializeAsync() => _server = await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = Socket }, map =>
+    {
+        map.MapGrpcService(new BrokenLocks(Fail));
+        map.MapGrpcService(new BrokenGroups(Fail));
+        map.MapGrpcService(new BrokenViews(Fail));
+        map.MapGrpcService(new BrokenResources(Fail));
+    }, CancellationToken.None);
+
+    public async Task DisposeAsync()
+    {
+        await _server.DisposeAsync();
+        _directory.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData("lock")]
+    [InlineData("election")]
+    [InlineData("join")]
+    [InlineData("views")]
+    [InlineData("resources")]
+    [InlineData("serve")]
+    public async Task The_caller_gets_the_error_after_a_few_attempts(string operation)
+    {
+        await using var client = Client(Socket);
+
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => Start(client, operation).WaitAsync(Patience));
+
+        AssertNamed(failure);
+        Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
+    }
+
+    [Fact]
+    public async Task A_session_does_not_move_between_failing_daemons_for_ever()
+    {
+        await using var client = Client($"{Socket},{Socket}");
+
+        AssertNamed(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(Patience)));
+    }
+
+    private static void AssertNamed(MembershipException failure)
+    {
+        Assert.Equal(MembershipReason.Internal, failure.Reason);
+        Assert.Contains(nameof(DivideByZeroException), failure.Message, StringComparison.Ordinal);
+    }
+
+    private static MembershipClient Client(string endpoint) => MembershipClient.Create(
+        new MembershipClientOptions { Endpoint = endpoint, ReconnectDelayMin = TimeSpan.FromMilliseconds(1), CallTimeout = Patience });
+
+    private static Task Start(MembershipClient client, string operation) => operation switch
+    {
+        "lock" => client.Locks.AcquireAsync("orders"),
+        "election" => client.Locks.ElectAsync("orders", static (_, _) => Task.CompletedTask),
+        "join" => client.JoinAsync("orders"),
+        "views" => client.WatchViewsAsync().CountAsync().AsTask(),
+        "resources" => client.Resources.WatchAsync().CountAsync().AsTask(),
+        "serve" => client.Resources.ServeAsync("report", static (_, _) => Task.CompletedTask, CancellationToken.None),
+        _ => throw new ArgumentOutOfRangeException(nameof(operation)),
+    };
+
+    private DivideByZeroException Fail()
+    {
+        Interlocked.Increment(ref _attempts);
+        return new DivideByZeroException();
+    }
+
+    private sealed class BrokenLocks(Func<Exception> fail) : LockService.LockServiceBase
+    {
+        public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
+        {
+            await responseStream.WriteAsync(new HoldResponse { Opened = new LockOpened { Session = "session" } });
+            if (!await requestStream.MoveNext(context.CancellationToken)) return;
+            if (requestStream.Current.Resume is not null) await responseStream.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
+            throw fail();
+        }
+    }
+
+    private sealed class BrokenGroups(Func<Exception> fail) : GroupService.GroupServiceBase
+    {
+        public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+        {
+            await requestStream.MoveNext(context.CancellationToken);
+            var opened = new SessionOpened { Self = new GroupMember { Node = 1, Session = 1 }, Boot = "00000000000000a1" };
+            await responseStream.WriteAsync(new GroupResponse { Events = { new GroupEvent { Opened = opened } } });
+            await requestStream.MoveNext(context.CancellationToken);
+            throw fail();
+        }
+    }
+
+    private sealed class BrokenViews(Func<Exception> fail) : MembershipService.MembershipServiceBase
+    {
+        public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+        {
+            await responseStream.WriteAsync(new WatchViewsResponse { View = new View { Revision = 1 } });
+            throw fail();
+        }
+    }
+
+    private sealed class BrokenResources(Func<Exception> fail) : ResourceService.ResourceServiceBase
+    {
+        public override async Task WatchResources(
+            WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
+        {
+            await responseStream.WriteAsync(new WatchResourcesResponse { Table = new ResourceTable() });
+            throw fail();
+        }
+
+        public override Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context) =>
+            throw fail();
+    }
+}

@@ -1,0 +1,48 @@
+using Xunit;
+
+namespace Membership.Client.Tests.OwnProcess;
+
+/// <summary>A program whose thread pool is blocked for ever. Whatever the SDK left to the pool would never happen.</summary>
+public sealed class BlockedPoolTests
+{
+    [Fact]
+    public async Task A_lease_from_the_local_daemon_is_renewed()
+    {
+        await using var cluster = new TransportCluster(nodes: 1);
+        await cluster.InitializeAsync();
+
+        using var program = new ScenarioProcess("renew", cluster.Daemons.Socket(1));
+
+        Assert.Equal("renewed", await program.NextAsync());
+    }
+
+    [Theory]
+    [InlineData(Transport.Lane)]
+    [InlineData(Transport.Tls)]
+    public async Task Every_token_is_cancelled_although_each_callback_blocks(Transport transport)
+    {
+        await using var cluster = new TransportCluster(nodes: 1);
+        await cluster.InitializeAsync();
+        var options = cluster.Options(transport, 1);
+        using var program = new ScenarioProcess("lose", options.Endpoint, options.Tls);
+        Assert.Equal("blocked", await program.NextAsync());
+
+        cluster.Daemons.Daemon(1).Pause();
+
+        Assert.Equal("cancelled", await program.NextAsync());
+    }
+
+    [Fact]
+    public async Task A_failover_consumer_is_cancelled_when_its_time_has_run_out()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        using var program = new ScenarioProcess("consume", daemon.SocketPath);
+        var call = await daemon.Resources.Programs.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60));
+        call.Time = TimeSpan.FromSeconds(2);
+
+        await call.StartAsync(7);
+
+        Assert.Equal("blocked", await program.NextAsync());
+        Assert.Equal("cancelled", await program.NextAsync());
+    }
+}

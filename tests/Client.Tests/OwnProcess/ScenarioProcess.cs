@@ -1,0 +1,42 @@
+using System.Diagnostics;
+using Membership.Grpc.Tls;
+using Membership.Namespaces;
+
+namespace Membership.Client.Tests.OwnProcess;
+
+/// <summary>One run of <see cref="ScenarioProgram"/>.</summary>
+internal sealed class ScenarioProcess : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly Process _process;
+
+    public ScenarioProcess(string scenario, string endpoint, TlsFiles? tls = null)
+    {
+        var dotnet = Path.Combine(DaemonProgram.DotnetRoot ?? "", "dotnet");
+        var start = new ProcessStartInfo(dotnet, [typeof(ScenarioProgram).Assembly.Location, scenario, endpoint])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        if (tls is not null)
+        {
+            start.Environment[TlsFiles.AuthoritiesVariable] = tls.Authorities;
+            start.Environment[TlsFiles.CertificateVariable] = tls.Certificate;
+            start.Environment[TlsFiles.KeyVariable] = tls.Key;
+        }
+
+        _process = Process.Start(start)!;   // null only with a shell
+    }
+
+    /// <summary>The next step that the scenario reaches, or its error output if it has ended.</summary>
+    public async Task<string> NextAsync() =>
+        await _process.StandardOutput.ReadLineAsync().WaitAsync(Patience) ?? await _process.StandardError.ReadToEndAsync();
+
+    public void Dispose()
+    {
+        _process.Kill();
+        _process.WaitForExit();
+        _process.Dispose();
+    }
+}

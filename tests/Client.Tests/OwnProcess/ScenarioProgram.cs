@@ -1,0 +1,137 @@
+using System.Collections.Concurrent;
+
+namespace Membership.Client.Tests.OwnProcess;
+
+/// <summary>The entry point of this assembly: scenarios that change or observe the whole process. Each prints the steps that it reaches.</summary>
+internal static class ScenarioProgram
+{
+    private const int Renewals = 2;
+
+    /// <summary>Arguments: the scenario and the endpoint. Certificates come from the environment.</summary>
+    public static void Main(string[] arguments)
+    {
+        var options = new MembershipClientOptions { Endpoint = arguments[1], CallTimeout = TimeSpan.FromSeconds(30) };
+        switch (arguments[0])
+        {
+            case "renew": Renew(MembershipClient.Create(options)); break;
+            case "lose": Lose(MembershipClient.Create(options)); break;
+            case "consume": Consume(MembershipClient.Create(options)); break;
+            case "abandon": Abandon(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
+            default: throw new ArgumentException($"unknown scenario {arguments[0]}", nameof(arguments));
+        }
+    }
+
+    /// <summary>Blocks the pool and the thread that reads from the daemon, fills the socket, and waits for renewals.</summary>
+    private static void Renew(MembershipClient client)
+    {
+        var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
+        BlockPool();
+        using var isBlocking = new ManualResetEventSlim();
+        new Thread(() => _ = BlockAfterAcquiringAsync(client, "reader", isBlocking)) { IsBackground = true }.Start();
+        isBlocking.Wait();
+        for (var write = 0; write < 20_000; write++) held.Write(new byte[HeldLock.ValueBytesMax]);
+
+        var (renewals, left) = (0, held.Left);
+        while (renewals < Renewals && held.IsHeld)
+        {
+            Thread.Sleep(1);
+            var now = held.Left;
+            if (now > left) renewals++;
+            left = now;
+        }
+
+        Console.WriteLine(held.IsHeld ? "renewed" : "lost");
+    }
+
+    /// <summary>Holds every kind of lock with a blocked pool, and waits for every kind of token, although each callback blocks for ever.</summary>
+    private static void Lose(MembershipClient client)
+    {
+        var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
+        _ = client.Locks.ElectAsync("leader", (held, token) =>
+        {
+            elected.SetResult((held, token));
+            return Task.Delay(Timeout.Infinite, CancellationToken.None);
+        });
+        var (leadership, leading) = elected.Task.GetAwaiter().GetResult();
+        var several = client.Locks.AcquireAsync([.. Enumerable.Range(0, 50).Select(number => $"job {number}")]).GetAwaiter().GetResult();
+        var slot = client.Locks.AcquireSlotAsync("slot", 3).GetAwaiter().GetResult();
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(slot.Lost);
+        WaitWithBlockedPool([leadership.Lost, leading, several.Lost, linked.Token, .. several.Select(held => held.Lost)]);
+    }
+
+    private static void Consume(MembershipClient client)
+    {
+        var started = new TaskCompletionSource<CancellationToken>();
+        _ = client.Resources.ServeAsync("report", (_, token) =>
+        {
+            started.SetResult(token);
+            return Task.Delay(Timeout.Infinite, CancellationToken.None);
+        }, CancellationToken.None);
+        WaitWithBlockedPool([started.Task.GetAwaiter().GetResult()]);
+    }
+
+    /// <summary>Lets operations time out against a daemon that never answers, and prints the exceptions that nobody has observed.</summary>
+    private static void Abandon(MembershipClientOptions options)
+    {
+        ConcurrentQueue<Exception> unobserved = [];
+        TaskScheduler.UnobservedTaskException += (_, raised) => unobserved.Enqueue(raised.Exception);
+        for (var round = 0; round < 3; round++)   // later rounds leave time for the tasks of earlier ones to fail
+        {
+            TimeOutAsync(options).GetAwaiter().GetResult();
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        Console.WriteLine($"unobserved: [{string.Join(", ", unobserved).ReplaceLineEndings(" ")}]");
+    }
+
+    private static async Task TimeOutAsync(MembershipClientOptions options)
+    {
+        await using var client = MembershipClient.Create(options);
+        await Task.WhenAll(client.JoinAsync("orders"), client.OpenMulticastAsync(), client.Locks.TryAcquireAsync("orders"))
+            .ContinueWith(static all => all.Exception, TaskScheduler.Default);
+    }
+
+    private static async Task BlockAfterAcquiringAsync(MembershipClient client, string name, ManualResetEventSlim isBlocking)
+    {
+        await client.Locks.AcquireAsync(name).ConfigureAwait(false);
+        isBlocking.Set();
+        Thread.Sleep(Timeout.Infinite);
+    }
+
+    private static void WaitWithBlockedPool(CancellationToken[] tokens)
+    {
+        using var pending = new CountdownEvent(tokens.Length);
+        foreach (var token in tokens)
+        {
+            token.Register(() =>
+            {
+                pending.Signal();
+                Thread.Sleep(Timeout.Infinite);
+            });
+        }
+
+        BlockPool();
+        Console.WriteLine("blocked");
+        pending.Wait();
+        Console.WriteLine("cancelled");
+    }
+
+    /// <summary>Returns when the pool cannot grow and each of its threads sleeps for ever.</summary>
+    private static void BlockPool()
+    {
+        ThreadPool.GetMinThreads(out var workers, out var ports);
+        if (!ThreadPool.SetMaxThreads(workers, ports)) throw new InvalidOperationException("the thread pool cannot be limited");
+        using var running = new CountdownEvent(workers);
+        for (var worker = 0; worker < workers; worker++)
+        {
+            ThreadPool.QueueUserWorkItem(_ =>
+            {
+                running.Signal();
+                Thread.Sleep(Timeout.Infinite);
+            });
+        }
+
+        running.Wait();
+    }
+}

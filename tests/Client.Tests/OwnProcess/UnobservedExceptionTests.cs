@@ -1,0 +1,20 @@
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.Client.Tests.OwnProcess;
+
+/// <summary>Tasks that the SDK stops waiting for do not raise <see cref="TaskScheduler.UnobservedTaskException"/> in the application.</summary>
+public sealed class UnobservedExceptionTests
+{
+    [Fact]
+    public async Task Operations_that_time_out_leave_no_unobserved_exception()
+    {
+        await using var cluster = new LoopbackCluster(1);
+        await cluster.StartAllAsync();
+        cluster.Daemon(1).Pause();
+
+        using var program = new ScenarioProcess("abandon", cluster.Socket(1));
+
+        Assert.Equal("unobserved: []", await program.NextAsync());
+    }
+}

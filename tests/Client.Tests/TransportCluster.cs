@@ -1,0 +1,52 @@
+using Membership.Grpc.Tls;
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.Client.Tests;
+
+/// <summary>How a client reaches its daemon.</summary>
+public enum Transport
+{
+    /// <summary>The local fast-path socket.</summary>
+    Lane,
+
+    /// <summary>gRPC over mutual TLS.</summary>
+    Tls,
+}
+
+/// <summary>Real daemons that clients reach over either transport. Long leases, so that a busy machine costs no lock.</summary>
+public sealed class TransportCluster : IAsyncLifetime, IAsyncDisposable
+{
+    private const string Api = "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"] } }\n";
+
+    private readonly TlsFiles _certificate;
+
+    public TransportCluster()
+        : this(nodes: 2)
+    {
+    }
+
+    internal TransportCluster(int nodes, string moreConfiguration = "")
+    {
+        Daemons = new LoopbackCluster(nodes, Api + moreConfiguration, timing: "wan");
+        Daemons.MakeCertificates();
+        _certificate = Daemons.MakeClient("program");
+    }
+
+    internal LoopbackCluster Daemons { get; }
+
+    public Task InitializeAsync() => Daemons.StartAllAsync();
+
+    public ValueTask DisposeAsync() => Daemons.DisposeAsync();
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    internal MembershipClientOptions Options(Transport transport, int node) => new()
+    {
+        Endpoint = transport is Transport.Lane ? Daemons.Socket(node) : Daemons.Remote(node).GetLeftPart(UriPartial.Authority),
+        Tls = _certificate,
+        CallTimeout = TimeSpan.FromSeconds(30),
+    };
+
+    internal MembershipClient Client(Transport transport, int node) => MembershipClient.Create(Options(transport, node));
+}
