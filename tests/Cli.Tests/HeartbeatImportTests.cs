@@ -71,7 +71,7 @@ public sealed class HeartbeatImportTests : IDisposable
               # ha.cf 8: auto_failback on
               # haresources 1: clustnode1 10.0.0.100 httpd
               - { name: "10.0.0.100", type: ip, address: "10.0.0.100", prefer: "clustnode1", failback: always, split: serve-both }
-              - { name: "httpd", type: script, script: "httpd", status: text, with: "10.0.0.100", split: serve-both }
+              - { name: "httpd", type: script, script: "httpd", monitor: false, status: text, with: "10.0.0.100", split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("# ha.cf 6: udpport 694: links use UDP and TCP port 5405", text, StringComparison.Ordinal);
         Assert.Contains("both run the resources, as with heartbeat", run.Error, StringComparison.Ordinal);
@@ -100,6 +100,18 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 drbddisk::r0\nnode2 drbddisk::r1", "name: \"drbddisk-r1\", type: script, script: \"drbddisk\", arguments: [\"r1\"], status: text, prefer: \"node2\"")]
     [InlineData("node1 nginx", "{ name: \"nginx\", type: systemd, unit: \"nginx\"")]
     [InlineData("node1 MailTo::root", "MailTo: a script of heartbeat, which this machine does not have; leave the package heartbeat installed")]
+    [InlineData("node1 drbddisk::r0::", "arguments: [\"r0\"], status: text")]
+    [InlineData("node1 Filesystem::/dev/sdb1::::/data", "arguments: [\"/dev/sdb1\", \"/data\"], status: text")]
+    [InlineData("node1 10.0.0.100/24/eth0::", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
+    [InlineData("node1 killnfsd", "script: \"killnfsd\", monitor: false, status: text")]
+    [InlineData("node1 Delay::100::70",
+        "environment: { OCF_RESKEY_mondelay: \"0\" }, start_timeout: 160s, stop_timeout: 130s, monitor: false")]
+    [InlineData("node1 AudibleAlarm::node1", "type: hook, started: [\"/etc/ha.d/resource.d/AudibleAlarm\", \"node1\", \"start\"]")]
+    [InlineData("node1 10.0.0.100 SendArp::10.0.0.100/eth0", "SendArp::10.0.0.100/eth0: an address is announced by itself")]
+    [InlineData("node1 10.0.0.100 SendArp::10.0.0.7/eth0", "script: \"SendArp\", arguments: [\"10.0.0.7/eth0\"], monitor: false")]
+    [InlineData("node1 10.0.0.100/24/eth0:0", "10.0.0.100: has no label eth0:0 any more")]
+    [InlineData("node1 IPaddr2::10.0.0.100/24/eth0/10.0.0.127", "its broadcast address 10.0.0.127 is not imported")]
+    [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "both machines would write to their disks")]
     [InlineData("", "# haresources: the file names nothing to run")]
     public async Task Each_form_of_a_resource_is_taken_over(string resources, string expected)
     {
@@ -121,6 +133,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("stonith_host * meatware node1 node2", "exclusive: true }")]
     [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin geheim lanplus", "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_ipmilan\", ip: \"10.0.9.2\", username: \"admin\", lanplus: \"1\", secret_file: \"fence-1.secret\" }] }")]
     [InlineData("stonith_host node1 apcmaster 10.0.9.1 apc geheim", "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ip: \"10.0.9.1\", username: \"apc\", plug: \"node2\", secret_file: \"fence-1.secret\" }] }")]
+    [InlineData("stonith_host * apcmastersnmp 10.0.9.1 161 geheim",
+        "plug: \"node2\", secret_files: { community: \"fence-1.secret\" } }] }")]
+    [InlineData("stonith_host * external/rackpdu node1,node2 10.0.9.1 geheim", "ip: \"10.0.9.1\", plug: \"node2\", secret_files")]
     [InlineData("cluster web", "cluster: \"web\"")]
     [InlineData("crm yes", "nodes:")]
     public async Task Each_directive_says_the_same_in_our_words(string directive, string expected)
@@ -139,6 +154,18 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("stonith_host * baytech 10.0.9.1 a b", "decide: stonith baytech: no fence agent is known for this plug-in")]
     [InlineData("stonith apcmaster /etc/ha.d/apc.cfg", "decide: stonith: /etc/ha.d/apc.cfg is not here or says nothing")]
     [InlineData("stonith_host * external/ipmi node3 10.0.9.3 admin geheim", "decide: stonith external/ipmi: node3 is no node of ha.cf")]
+    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin geheim", "decide: node node1: has no fence device")]
+    [InlineData("Stonith-Host * external/ipmi node2 10.0.9.2 admin geheim", "decide: node node1: has no fence device")]
+    [InlineData("stonith_host node3 apcmaster 10.0.9.1 apc geheim", "heartbeat used it only on node3")]
+    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin ****", "mistake: stonith external/ipmi: password is masked")]
+    [InlineData("stonith_host * external/riloe node1,node2 10.0.9.2 admin geheim",
+        "mistake: stonith external/riloe: it always switches the same machine")]
+    [InlineData("stonith_host * external/riloe node2 10.0.9.2 admin geheim 1 2.0",
+        "settings that are not imported: ilo_can_reset, ilo_protocol")]
+    [InlineData("stonith_host * external/ipmi node1 10.0.9.2 a geheim\nstonith_host * external/ipmi node2 10.0.9.2 a geheim",
+        "have the same address and plug")]
+    [InlineData("env TOKEN=geheim", "env TOKEN=...")]
+    [InlineData("deadtime 10\ndeadtime 20", "deadtime 10: not imported; line 4 replaces it")]
     [InlineData("stonith_host *", "mistake: stonith_host: the plug-in and what it needs are missing")]
     [InlineData("respawn hacluster /usr/lib/heartbeat/ipfail", "respawn hacluster /usr/lib/heartbeat/ipfail: without ping or ping_group nothing came of it")]
     public async Task A_directive_without_a_counterpart_is_told(string directive, string expected)

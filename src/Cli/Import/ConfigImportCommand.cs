@@ -40,7 +40,12 @@ internal static class ConfigImportCommand
             var foreign = await ForeignFiles.ReadAsync(parse.GetRequiredValue(sources), machine, notes, cancellationToken);
             var known = Addresses(addresses.Name, parse.GetValue(addresses) ?? []);
             var named = parse.GetValue(nodes) is { } list ? ConfigInitCommand.Parse(list) : [];
-            var choices = new ImportChoices(parse.GetValue(cluster), named, named.Count > 0 ? known : await LookUpAsync(host, foreign.HostNames, known, cancellationToken)) { Machine = machine };
+            var found = named.Count > 0 ? known : await LookUpAsync(host, foreign.HostNames, known, cancellationToken);
+            var choices = new ImportChoices(parse.GetValue(cluster), named, found)
+            {
+                Machine = machine,
+                AgentParameters = await InstalledAgents.AskAsync(foreign.Agents, machine, host.Time, cancellationToken),
+            };
             var configuration = foreign.Translate(choices, notes);
             if (configuration is not null)
                 notes.AddRange(LinkNetworks.Mixed([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
@@ -98,7 +103,7 @@ internal static class ConfigImportCommand
         {
             var (lines, whats) = (same.Select(static note => note.Line), same.Select(note => note.Text[..^same.Key.Reason.Length]).Distinct());
             await host.Error.WriteLineAsync(Escape.ForTerminal(
-                $"{(same.Key.File.Length > 0 ? same.Key.File : file)}{(lines.Any(static line => line > 0) ? $":{string.Join(',', lines)}" : "")}: {Mark(same.Key.Kind)}{string.Join(", ", whats)}{same.Key.Reason}"));
+                $"{(same.Key.File.Length > 0 ? same.Key.File : file)}{(lines.Any(static line => line > 0) ? $":{string.Join(',', lines.Distinct())}" : "")}: {Mark(same.Key.Kind)}{string.Join(", ", whats)}{same.Key.Reason}"));
         }
     }
 

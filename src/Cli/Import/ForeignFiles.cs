@@ -21,7 +21,8 @@ internal static class ForeignFiles
         if (words.Length > 1 && Path.GetFileName(words[0]) == "ucarp")
             return new RouterConfiguration("the command line of ucarp", RouterKey, UcarpImport.Run("ucarp", [UcarpFile.Command("ucarp", 1, words[1..])], notes, machine));
         if (sources.Any(static source => File.Exists(Path.Combine(source, HeartbeatHost.Main)) || Path.GetFileName(source) is HeartbeatHost.Main or HeartbeatHost.Resources or HeartbeatHost.Secrets))
-            return new HeartbeatConfiguration([.. await Task.WhenAll(sources.Select(source => ReadHeartbeatAsync(source, cancellationToken)))]);
+            return new HeartbeatConfiguration([.. await Task.WhenAll(HeartbeatSources(sources, notes)
+                .Select(source => ReadHeartbeatAsync(source, cancellationToken)))]);
 
         var files = sources.Select(FileIn).ToList();
         var texts = await Task.WhenAll(files.Select(file => ReadAsync(file, cancellationToken)));
@@ -33,32 +34,73 @@ internal static class ForeignFiles
                 machines.Add(KeepalivedImport.Run(file, KeepalivedFile.Read(await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes), notes), machine, notes));
             return new RouterConfiguration(string.Join(" and ", files), RouterKey, machines);
         }
-        if (UcarpFile.Is(text))
-            return new RouterConfiguration(string.Join(" and ", files), RouterKey, [.. (await Task.WhenAll(files.Zip(texts, (file, bytes) => ReadUcarpAsync(file, bytes, machine, notes, cancellationToken)))).SelectMany(static machines => machines)]);
-        if (texts is [_, var second] && ForeignText.Decode(second) is var manager && PacemakerFile.Is(manager))
-            return new CorosyncConfiguration(sources[0], CorosyncFile.Read(texts[0], notes)) { Pacemaker = PacemakerFile.Read(files[1], manager, notes) };
-        return sources.Length == 1
-            ? new CorosyncConfiguration(sources[0], CorosyncFile.Read(texts[0], notes))
-            : throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{sources[1]} is one more file; a corosync.conf is the same on all nodes"), ("help", "mbr config import --help"));
+        if (UcarpFile.Is(text) && !PacemakerFile.Is(text))
+        {
+            var machines = new List<RouterMachine>();
+            foreach (var (source, file, bytes) in sources.Zip(files, texts))
+            {
+                List<UcarpSettings> all = [.. await ReadUcarpAsync(file, bytes, cancellationToken)];
+                foreach (var more in Directory.Exists(source) ? UcarpFilesIn(source).Where(other => other != file) : [])
+                    all.AddRange(await ReadUcarpAsync(more, await ReadAsync(more, cancellationToken), cancellationToken));
+                machines.AddRange(UcarpImport.Run(file, all, notes, machine));
+            }
+            return new RouterConfiguration(string.Join(" and ", files), RouterKey, machines);
+        }
+        return ReadCorosync(sources, files, texts, notes);
     }
+
+    // One corosync.conf and at most one file of Pacemaker, in any order.
+    private static CorosyncConfiguration ReadCorosync(string[] sources, List<string> files, byte[][] texts, List<ImportNote> notes)
+    {
+        static CliException Usage(string problem) =>
+            new(ErrorCatalogue.CommandLine, ("problem", problem), ("help", "mbr config import --help"));
+
+        var isPacemaker = Enumerable.Range(0, texts.Length).ToLookup(index => PacemakerFile.Is(ForeignText.Decode(texts[index])));
+        var (own, manager) = (isPacemaker[false].ToList(), isPacemaker[true].ToList());
+        if (own.Count == 0)
+            throw Usage($"{sources[0]} comes from Pacemaker, which does not have the addresses of the nodes; name the corosync.conf too");
+        if (own.Count > 1)
+            throw Usage($"{sources[own[1]]} is one more file; a corosync.conf is the same on all nodes. "
+                + $"For the fence devices of Pacemaker, {PacemakerFile.Export}");
+        if (manager.Count > 1)
+            throw Usage($"{sources[manager[1]]} is a second file of Pacemaker; {PacemakerFile.Export}");
+        return new CorosyncConfiguration(sources[own[0]], CorosyncFile.Read(texts[own[0]], notes))
+        {
+            Pacemaker = manager is [var index] ? PacemakerFile.Read(files[index], ForeignText.Decode(texts[index]), notes) : null,
+        };
+    }
+
+    private static IEnumerable<string> HeartbeatSources(string[] sources, List<ImportNote> notes)
+    {
+        var others = sources.Where(static source => File.Exists(source)
+            && Path.GetFileName(source) is not (HeartbeatHost.Main or HeartbeatHost.Resources or HeartbeatHost.Secrets)).ToList();
+        const string Unread = "not imported: with heartbeat only ha.cf, haresources and authkeys are read";
+        notes.AddRange(others.Select(static other => new ImportNote(0, NoteKind.Decision, Unread) { File = other }));
+        return sources.Where(source => !others.Contains(source));
+    }
+
+    private static IEnumerable<string> UcarpFilesIn(string folder) =>
+        Directory.EnumerateFiles(folder, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommon)
+            .Order(StringComparer.Ordinal);
 
     // A folder stands for the configuration in it.
     private static string FileIn(string source)
     {
         if (!Directory.Exists(source))
             return source;
-        var known = new[] { KeepalivedName, CorosyncName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists) ?? Directory.EnumerateFiles(source, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommon).Order(StringComparer.Ordinal).FirstOrDefault();
+        var known = new[] { KeepalivedName, CorosyncName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
+            ?? UcarpFilesIn(source).FirstOrDefault();
         return known ?? throw new CliException(ErrorCatalogue.CannotRead, ("file", source), ("detail", $"it has neither {HeartbeatHost.Main} nor {KeepalivedName}, {CorosyncName} or vip-001.conf"));
     }
 
     // What all addresses of a machine have in common stands in a file of its own.
-    private static async Task<IReadOnlyList<RouterMachine>> ReadUcarpAsync(string file, byte[] bytes, ThisMachine machine, List<ImportNote> notes, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(string file, byte[] bytes, CancellationToken cancellationToken)
     {
         var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommon); // a file has a folder
         var text = ForeignText.Decode(bytes);
         if (Path.GetFileName(file).StartsWith("vip-", StringComparison.Ordinal) && File.Exists(common))
-            text += "\n" + string.Join('\n', ForeignText.Decode(await ReadAsync(common, cancellationToken)).Split('\n').Where(line => line.Split('=') is not [var key, _, ..] || !text.Contains($"\n{key}=", StringComparison.Ordinal)));
-        return UcarpImport.Run(file, UcarpFile.Read(file, text), notes, machine);
+            text += "\n" + string.Join('\n', ForeignText.Decode(await ReadAsync(common, cancellationToken)).Split('\n').Where(line => line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
+        return UcarpFile.Read(file, text);
     }
 
     private static async Task<HeartbeatHost> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)

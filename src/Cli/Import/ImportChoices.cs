@@ -11,6 +11,9 @@ internal sealed record ImportChoices(string? Cluster, IReadOnlyList<NodeEntry> N
 {
     /// <summary>The machine on which the import runs; it may be one of the nodes.</summary>
     public ThisMachine Machine { get; init; } = ThisMachine.Unknown;
+
+    /// <summary>The parameters that the fence agents of this machine accept, by agent.</summary>
+    public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
 }
 
 /// <summary>Files of another product, read and waiting for what the operator and this machine add.</summary>
@@ -21,6 +24,9 @@ internal interface IForeignConfiguration
 
     /// <summary>Host names whose addresses the translation needs.</summary>
     IReadOnlyList<string> HostNames { get; }
+
+    /// <summary>Fence agents whose parameters the translation checks.</summary>
+    IEnumerable<string> Agents => [];
 
     /// <summary>The files themselves have the address of each node on each link: where those lie in two networks it was so before.</summary>
     bool NamesAddresses => false;

@@ -11,6 +11,12 @@ internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoin
     /// <summary>The lines that it was made of.</summary>
     public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
 
+    /// <summary>The files have no name for it, so the import made one up.</summary>
+    public bool HasGeneratedName { get; init; }
+
+    /// <summary>Its id as the files have it; null: they have none.</summary>
+    public string? OriginalId { get; init; }
+
     /// <summary>What cuts its power: levels, the devices of one are off together.</summary>
     public IReadOnlyList<IReadOnlyList<ImportedDevice>> Fence { get; init; } = [];
 }
@@ -48,6 +54,9 @@ internal sealed record ImportedConfiguration
     /// <summary>The lines that the quorum section was made of.</summary>
     public IReadOnlyList<OriginalLine> QuorumOrigins { get; init; } = [];
 
+    /// <summary>fencing.delay; null: the default.</summary>
+    public TimeSpan? FencingDelay { get; init; }
+
     /// <summary>All nodes, ascending by id.</summary>
     public required IReadOnlyList<ImportedNode> Nodes { get; init; }
 
@@ -55,7 +64,7 @@ internal sealed record ImportedConfiguration
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
     /// <summary>Passwords of power devices, each in a file beside the configuration.</summary>
-    public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).Select(static device => device.Secret).OfType<ImportedSecret>().Distinct()];
+    public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).SelectMany(static device => device.Secrets).Select(static secret => secret.File).Distinct()];
 
     /// <summary>What the operator has to know about all resources; each line is a comment above them.</summary>
     public IReadOnlyList<string> Remarks { get; init; } = [];
@@ -82,6 +91,8 @@ internal sealed record ImportedConfiguration
             text.Append("link_priorities: [").AppendJoin(", ", LinkPriorities).Append("]\n");
         AppendOrigins(text, "", QuorumOrigins);
         text.Append("quorum: { ").AppendJoin(", ", Quorum.Select(static item => $"{item.Key}: {item.Value}")).Append(" }\n");
+        if (FencingDelay is { } delay)
+            text.Append("fencing: { delay: ").Append(PowerTimes.Text(delay)).Append(" }\n");
         text.Append("nodes:\n");
         foreach (var node in Nodes)
         {

@@ -1,24 +1,40 @@
+using System.Text.RegularExpressions;
 using Membership.Cli.Configuration;
+using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Gives nodes the devices that cut their power, while files are imported. Passwords are kept apart, the same one once.</summary>
-internal sealed class PowerDevices
+/// <summary>Builds the fence device of one node from an imported device. Secrets go into files, each value once.</summary>
+internal sealed partial class PowerDevices
 {
     private readonly Dictionary<string, ImportedSecret> _secrets = new(StringComparer.Ordinal);
 
+    /// <summary>Whether a parameter must stay out of the readable configuration.</summary>
+    public static bool IsSecret(string key, string value) => FenceAgents.IsSecret(key) || UrlWithPassword().IsMatch(value);
+
     /// <summary>The device for one node.</summary>
     /// <param name="plugin">As it was read.</param>
-    /// <param name="node">Name of the node: that of its plug, where nothing else is said.</param>
-    /// <param name="plug">Of the node; null: not said.</param>
-    public ImportedDevice For(PowerPlugin plugin, string node, string? plug)
+    /// <param name="plug">Selects the node, if the device serves several.</param>
+    public ImportedDevice For(PowerPlugin plugin, string plug)
     {
-        var hasPlug = plugin.Parameters.Any(static each => each.Key is "plug" or "port");
-        var parameters = hasPlug || (plug is null && !plugin.HasPlugs) ? plugin.Parameters : [.. plugin.Parameters, ("plug", plug ?? node)];
-        if (plugin.Password is not { Length: > 0 } password)
-            return new ImportedDevice(plugin.Agent, parameters, null);
-        if (!_secrets.TryGetValue(password, out var secret))
-            _secrets[password] = secret = new ImportedSecret($"fence-{_secrets.Count + 1}.secret", password);
-        return new ImportedDevice(plugin.Agent, parameters, secret);
+        IReadOnlyList<(string Key, string Value)> all = plugin.PlugParameter is { } key
+            ? [.. plugin.Parameters, (key, plug)]
+            : plugin.Parameters;
+        return new ImportedDevice(plugin.Origin, plugin.Agent, [.. all.Where(static each => !IsSecret(each.Key, each.Value))])
+        {
+            Secrets = [.. all.Where(static each => IsSecret(each.Key, each.Value)).Select(each => (each.Key, FileOf(each.Value)))],
+            OffWithin = plugin.OffWithin,
+            StaysOff = plugin.StaysOff,
+        };
     }
+
+    private ImportedSecret FileOf(string value)
+    {
+        if (!_secrets.TryGetValue(value, out var secret))
+            _secrets[value] = secret = new ImportedSecret($"fence-{_secrets.Count + 1}.secret", value);
+        return secret;
+    }
+
+    [GeneratedRegex("://[^/:@]*:[^/@]*@")]
+    private static partial Regex UrlWithPassword();
 }

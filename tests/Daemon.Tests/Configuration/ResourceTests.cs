@@ -80,6 +80,11 @@ public sealed class ResourceTests
     [InlineData("type: systemd, unit: nginx", """{"unit":"nginx.service","check_interval_ms":10000,"check_timeout_ms":10000}""")]
     [InlineData("type: systemd, unit: data.mount, check: 2s, start_timeout: 5m", """{"unit":"data.mount","check_interval_ms":2000,"check_timeout_ms":2000,"start_timeout_ms":300000}""")]
     [InlineData("type: consumer", "{}")]
+    [InlineData("type: script, script: x, monitor: true", """{"script":"x","check_interval_ms":10000,"check_timeout_ms":10000}""")]
+    [InlineData("type: script, script: x, monitor: false", """{"script":"x","monitor":false,"check_interval_ms":10000,"check_timeout_ms":10000}""")]
+    [InlineData(
+        "type: script, script: x, monitor: false, exclusive: true",
+        """{"script":"x","monitor":false,"confirms_stop":true,"check_interval_ms":10000,"check_timeout_ms":10000}""")]
     [InlineData("type: script, script: httpd", """{"script":"httpd","check_interval_ms":10000,"check_timeout_ms":10000}""")]
     [InlineData(
         "type: script, script: /etc/ha.d/resource.d/drbddisk, arguments: r0, status: text, environment: { A: 1 }, check_timeout: 20s",

@@ -10,11 +10,15 @@ internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) 
 
     public IReadOnlyList<string> HostNames => CorosyncImport.HostNames(Root);
 
+    public IEnumerable<string> Agents => Pacemaker?.Devices.Select(static device => device.Type) ?? [];
+
     public bool NamesAddresses => true;
 
     public ImportedConfiguration? Translate(ImportChoices choices, List<ImportNote> notes)
     {
         var configuration = CorosyncImport.Run(Root, choices, notes);
-        return configuration is null || Pacemaker is null ? configuration : PacemakerPower.AddTo(configuration, Pacemaker, notes);
+        if (configuration is not null && Pacemaker is not null)
+            configuration = PacemakerPower.AddTo(configuration, Pacemaker, notes, choices.AgentParameters);
+        return notes.Exists(static note => note.IsMistake) ? null : configuration;
     }
 }

@@ -79,7 +79,7 @@ internal sealed partial class CorosyncImport
             Mistake(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, at most {NodesMax} are possible");
         var votes = (ulong)Number(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
         Decide(members[0][0].Line, $"totem.interface.member: the nodes have no names; they are called n1 to n{members[0].Count} in this order");
-        return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => Address(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes))];
+        return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => Address(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
     }
 
     // The old form: nodes find each other by multicast, and the file does not know them.
@@ -152,7 +152,12 @@ internal sealed partial class CorosyncImport
         foreach (var link in links)
             if (Address(draft.Addresses[link]) is { } address)
                 addresses.Add(new IPEndPoint(address, port(link)));
-        return new ImportedNode(id, NodeName(draft, id), addresses, votes);
+        var name = NodeName(draft, id);
+        return new ImportedNode(id, name, addresses, votes)
+        {
+            HasGeneratedName = !draft.Section.Entries.Exists(entry => entry.Value == name),
+            OriginalId = draft.Section.Entries.FindLast(static entry => entry.Key == "nodeid")?.Value,
+        };
     }
 
     private string NodeName(NodeDraft draft, int id)

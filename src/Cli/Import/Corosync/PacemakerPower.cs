@@ -1,64 +1,185 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Gives the nodes of a corosync.conf the power devices that pacemaker has for them. A pure function of its inputs.</summary>
-internal static class PacemakerPower
+/// <summary>Gives the nodes of a corosync.conf the fence devices that Pacemaker has for them. A pure function of its inputs.</summary>
+internal sealed class PacemakerPower
 {
-    /// <summary>The configuration with them; each device without a counterpart gets a note.</summary>
-    public static ImportedConfiguration AddTo(ImportedConfiguration configuration, PacemakerFile file, List<ImportNote> notes)
+    /// <summary>A device that can be used, with the plug of each node that it fences.</summary>
+    private sealed record Usable(PowerPlugin Plugin, Dictionary<string, string> Plugs);
+
+    private readonly IReadOnlyList<ImportedNode> _nodes;
+    private readonly PacemakerFile _file;
+    private readonly List<ImportNote> _notes;
+    private readonly ForeignSettings _properties;
+    private readonly PacemakerNames _names;
+    private readonly PacemakerTopology _topology;
+    private readonly PacemakerTargets _targets;
+    private readonly PowerDevices _devices = new();
+    private readonly OrderedDictionary<string, Usable> _usable = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _powerless = new(StringComparer.Ordinal);
+    private readonly HashSet<(string Device, string Node)> _used = [];
+    private readonly HashSet<string> _usedAlone = new(StringComparer.Ordinal);
+
+    private PacemakerPower(IReadOnlyList<ImportedNode> nodes, PacemakerFile file, List<ImportNote> notes)
     {
-        var devices = new PowerDevices();
-        var known = file.Devices.Select(device => (device.Name, Plugin: Read(device, notes))).Where(static each => each.Plugin is not null).ToDictionary(static each => each.Name, static each => each.Plugin!, StringComparer.Ordinal); // as just asked
-        var origins = file.Devices.ToDictionary(static device => device.Name, static device => device.Origin, StringComparer.Ordinal);
-        foreach (var level in file.Levels.Where(level => level.Node is not null && !configuration.Nodes.Any(node => node.Name == level.Node)))
-            notes.Add(ImportNote.At(level.Origin, NoteKind.Decision, $"{level.Origin.Text}: it is for no node of the corosync.conf by its name; write it into fence: of the nodes that are meant"));
-        if (!file.IsEnabled && file.Devices.Count > 0)
-            notes.Add(new ImportNote(0, NoteKind.Decision, "stonith-enabled is false: pacemaker did not use its devices, and from now on they are used. Try each with mbr fence test NODE, or delete fence:") { File = file.Name });
-        if (file.Devices.Count == 0)
-            notes.Add(new ImportNote(0, NoteKind.Decision, "there is no stonith resource: what is exclusive waits after the loss of a machine until you type mbr node confirm-down NAME") { File = file.Name });
-        return configuration with
-        {
-            Nodes = [.. configuration.Nodes.Select(node =>
-            {
-                string[][] levels = [.. LevelsOf(node.Name, file, known).Where(static level => level.Length > 0)];
-                return node with
-                {
-                    Fence = [.. levels.Select(level => level.Select(name => devices.For(known[name], node.Name, PlugOf(known[name], node.Name))).ToList())],
-                    Origins = [.. node.Origins, .. levels.SelectMany(static level => level).Distinct().Select(name => origins[name])],
-                };
-            })],
-        };
+        (_nodes, _file, _notes) = (nodes, file, notes);
+        _properties = new ForeignSettings(file.Properties);
+        _names = new PacemakerNames(nodes, file.Nodes);
+        _topology = new PacemakerTopology(nodes, file, _names, notes);
+        _targets = new PacemakerTargets(nodes, _names, _topology);
     }
 
-    private static PowerPlugin? Read(PacemakerDevice device, List<ImportNote> notes)
+    private OriginalLine WholeFile => new(_file.Name, 0, "");
+
+    /// <summary>
+    /// The configuration with the devices. Everything else in the file gets a note; after a mistake the result must not be used.
+    /// </summary>
+    /// <param name="agents">The parameters of the installed agents.</param>
+    public static ImportedConfiguration AddTo(
+        ImportedConfiguration configuration, PacemakerFile file, List<ImportNote> notes,
+        IReadOnlyDictionary<string, IReadOnlySet<string>>? agents = null)
     {
-        void Tell(NoteKind kind, string text) => notes.Add(ImportNote.At(device.Origin, kind, $"{device.Origin.Text}: {text}"));
-        if (PowerPlugin.WhyNone(device.Type) is { } why)
-            Tell(NoteKind.Decision, $"left out, because it does not make certain that a machine is off: {why}");
-        else if (PowerPlugin.Of(device.Type, device.Parameters) is not { } plugin)
-            Tell(NoteKind.Decision, "left out, because nobody here knows whether it cuts the power of a machine; if it does, write it into fence: of the nodes with cuts: power");
-        else if (plugin.Targets.Count == 0 && !plugin.HasPlugs)
-            Tell(NoteKind.Decision, "left out, because no pcmk_host_list says which machine it belongs to; write it into fence: of that node");
-        else
+        var import = new PacemakerPower(configuration.Nodes, file, notes);
+        import.ReadDevices(agents);
+        configuration = configuration with { Nodes = [.. configuration.Nodes.Select(import.WithDevices)] };
+        import.ReportUnusedDevices();
+        configuration = import.WithDelay(configuration);
+        if (!notes.Exists(static note => note.IsMistake))
+            PowerReview.Run(configuration.Nodes, import.WholeFile, notes);
+        PacemakerLeftovers.Report(file, import._properties, import._names, notes);
+        return configuration;
+    }
+
+    private void ReadDevices(IReadOnlyDictionary<string, IReadOnlySet<string>>? agents)
+    {
+        if (_file.Devices.Count == 0)
         {
-            if (device.Parameters.Any(static each => each.Name is "pcmk_delay_base" or "pcmk_delay_max" or "delay"))
-                Tell(NoteKind.Difference, "its delay is left out: of two nodes the one that runs less waits, for fencing.delay");
-            return plugin;
+            Report(WholeFile, NoteKind.Decision, "there is no stonith resource");
+            return;
         }
-        return null;
+        if (TakeProperty("enabled").Exists(static each => each.Value.ToLowerInvariant() is "false" or "off" or "no" or "n" or "0"))
+            Report(WholeFile, NoteKind.Decision,
+                "stonith-enabled is false: pacemaker did not use its devices, and from now on they are used. "
+                + "Try each with mbr fence test NODE, or delete fence:");
+        var timeout = PowerTimes.Longest(TakeProperty("timeout"), (kind, text) => Report(WholeFile, kind, text));
+        var staysOff = TakeProperty("action").Exists(static each => each.Value is "off" or "poweroff");
+        var ids = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var device in _file.Devices)
+        {
+            if (!ids.Add(device.Name))
+                Report(device.Origin, NoteKind.Mistake, "another device has the same id; rename or delete one");
+            else if (StonithPlugins.DoesInstead(device.Type) is { } instead && _powerless.Add(device.Name))
+                Report(device.Origin, NoteKind.Decision, $"left out, because it does not make certain that a machine is off: {instead}");
+            else if (StonithPlugins.AgentOf(device.Type) is not { } agent)
+                Report(device.Origin, NoteKind.Decision, "left out, because nobody here knows whether it cuts the power of a machine; "
+                    + "if it does, write it into fence: of the nodes with cuts: power");
+            else
+                ReadDevice(device, agent, timeout, staysOff, agents?.GetValueOrDefault(device.Type));
+        }
     }
 
-    // With levels for a node only those count; else each device for itself.
-    private static IEnumerable<string[]> LevelsOf(string node, PacemakerFile file, Dictionary<string, PowerPlugin> known)
+    private void ReadDevice(PacemakerDevice device, string agent, TimeSpan? timeout, bool staysOff, IReadOnlySet<string>? parameters)
     {
-        var levels = file.Levels.Where(level => level.Node == node).ToList();
-        if (levels.Count == 0)
-            levels = [.. file.Levels.Where(static level => level.Node is null)];
-        return levels.Count > 0
-            ? levels.OrderBy(static level => level.Index).Where(level => level.Devices.All(known.ContainsKey)).Select(static level => level.Devices.ToArray())
-            : file.Devices.Select(static device => device.Name).Where(name => known.TryGetValue(name, out var plugin) && (plugin.Targets.Count == 0 || plugin.Targets.Any(target => IsSame(target.Node, node)))).Select(static name => new[] { name });
+        var (family, settings) = WithParents(device);
+        var banned = _file.Bans.Where(ban => family.Contains(ban.Resource)).Select(ban => _names.Find(ban.Node)).OfType<ImportedNode>()
+            .Distinct().ToList();
+        var roles = settings.TakeAll(static each => each.Name.Replace('_', '-') is "meta target-role" or "target-role");
+        if (roles.Exists(static role => PacemakerNames.IsSame(role.Value, "stopped")) || banned.Count == _nodes.Count)
+        {
+            Report(device.Origin, NoteKind.Decision, "left out, because it is disabled (target-role=Stopped, or banned from all nodes); "
+                + "if it works, enable it in the input");
+            return;
+        }
+        // Problems of a device matter only if a node of this cluster uses it.
+        var pending = new List<(NoteKind Kind, string Text)>();
+        var plugin = new PowerPluginReader(device.Origin, device.Type, settings, (kind, text) => pending.Add((kind, text)))
+        {
+            ClusterTimeout = timeout,
+            ClusterStaysOff = staysOff,
+            AgentParameters = parameters,
+        }.Read(agent);
+        var plugs = _targets.Of(device.Name, plugin, banned, (kind, text) => Report(device.Origin, kind, text));
+        if (plugs.Count == 0 && plugin.Targets.Count > 0
+            && plugin.Targets.All(static target => !Placeholder.StandsForValue(target.Node, isSecret: false)))
+            return;
+        foreach (var (kind, text) in pending.Distinct())
+            Report(device.Origin, kind, text);
+        _usable[device.Name] = new Usable(plugin, plugs);
     }
 
-    private static string? PlugOf(PowerPlugin plugin, string node) => plugin.Targets.FirstOrDefault(target => IsSame(target.Node, node)).Plug;
+    // A device inherits the settings and constraints of its group, and of that group's clone.
+    private (List<string> Family, ForeignSettings Settings) WithParents(PacemakerDevice device)
+    {
+        List<string> family = [device.Name];
+        List<ForeignSetting> settings = [.. device.Settings];
+        while (family.Count < 3 && _file.Parents.Find(each => each.Members.Contains(family[^1])) is { Name: not null } parent)
+        {
+            family.Add(parent.Name);
+            var own = settings.Select(static each => each.Name).ToHashSet(StringComparer.Ordinal);
+            settings.AddRange(parent.Settings.Where(each => each.Name == "meta target-role" || !own.Contains(each.Name)));
+        }
+        return (family, new ForeignSettings(settings));
+    }
 
-    private static bool IsSame(string left, string right) => string.Equals(left, right, StringComparison.OrdinalIgnoreCase);
+    // A node with a topology uses only that; otherwise each of its devices is a level.
+    private ImportedNode WithDevices(ImportedNode node)
+    {
+        bool Fences(string id) => _usable.TryGetValue(id, out var device) && device.Plugs.ContainsKey(node.Name);
+
+        var levels = _topology.LevelsOf(node);
+        if (levels.Count == 0)
+        {
+            levels = [.. _usable.Keys.Where(Fences).Select(static id => new List<string> { id })];
+            _usedAlone.UnionWith(levels.Select(static level => level[0]));
+        }
+        var fence = new List<IReadOnlyList<ImportedDevice>>();
+        foreach (var level in levels)
+        {
+            var (power, shown) = (level.FindAll(id => !_powerless.Contains(id)), $"level {string.Join(',', level)} of {node.Name}");
+            // A missing device may feed a second power supply, so the rest of its level proves nothing.
+            if (power.Find(id => !Fences(id)) is { } missing)
+                Report(WholeFile, NoteKind.Decision, $"{shown}: left out as a whole, because {missing} is not imported for that node");
+            else if (power.Count > 0)
+            {
+                if (power.Count < level.Count)
+                    Report(WholeFile, NoteKind.Decision,
+                        $"{shown}: only {string.Join(',', power)} is imported, and runs without the checks of the others");
+                fence.Add(power.ConvertAll(id => _devices.For(_usable[id].Plugin, _usable[id].Plugs[node.Name])));
+                _used.UnionWith(power.Select(id => (id, node.Name)));
+            }
+        }
+        var origins = fence.SelectMany(static level => level).Select(static device => device.Origin).Distinct();
+        return node with { Fence = fence, Origins = [.. node.Origins, .. origins] };
+    }
+
+    private void ReportUnusedDevices()
+    {
+        _topology.ReportUnused(_usedAlone);
+        foreach (var (id, device) in _usable)
+            if (device.Plugs.Keys.Where(node => !_used.Contains((id, node))).ToList() is [_, ..] nodes)
+                Report(device.Plugin.Origin, NoteKind.Decision,
+                    $"not imported for {string.Join(", ", nodes)}: no imported fencing level there has it");
+    }
+
+    private ImportedConfiguration WithDelay(ImportedConfiguration configuration)
+    {
+        var delays = _usable.Values.Select(static device => (device.Plugin.Origin, device.Plugin.Delay)).ToList();
+        foreach (var property in _properties.TakeAll(static each => each.Name == "priority-fencing-delay"))
+            delays.Add((property.Origin, PowerTimes.Longest([property], (kind, text) => Report(WholeFile, kind, text)) ?? TimeSpan.Zero));
+        delays.RemoveAll(static each => each.Delay == TimeSpan.Zero);
+        var carried = delays.Count == 0 ? null : PowerTimes.FencingDelay(configuration, delays.Max(static each => each.Delay));
+        const string Order = "of two nodes the one with fewer exclusive resources waits";
+        foreach (var (origin, _) in delays)
+            Report(origin, NoteKind.Difference,
+                carried is { } delay ? $"its delay becomes fencing.delay: {PowerTimes.Text(delay)}; {Order}"
+                : _nodes.Count == 2 ? $"its delay is left out: {Order}, for fencing.delay, whose default is at least as long"
+                : "its delay is left out: only the partition with quorum fences, so there is no race");
+        return configuration with { FencingDelay = carried };
+    }
+
+    // Pacemaker 3 renames stonith-* to fencing-*.
+    private List<ForeignSetting> TakeProperty(string name) =>
+        _properties.TakeAll(each => each.Name == $"stonith-{name}" || each.Name == $"fencing-{name}");
+
+    private void Report(OriginalLine at, NoteKind kind, string text) =>
+        _notes.Add(ImportNote.At(at, kind, at.Text.Length == 0 ? text : $"{at.Text}: {text}"));
 }

@@ -14,7 +14,7 @@ internal static class HeartbeatFile
     private static readonly char[] BlanksAndCommas = [.. Blanks, ','];
 
     /// <summary>The lines of ha.cf: words stand between blanks or commas.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, BlanksAndCommas, joins: false).Select(WithoutSign).Select(WithoutPassword)];
+    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, BlanksAndCommas, joins: false).Select(WithCommasOfDevice).Select(WithoutSign).Select(WithoutPassword)];
 
     /// <summary>The lines of haresources: a backslash at the end goes on with the next line.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadGroups(string file, byte[] bytes) => Read(file, bytes, Blanks, joins: true);
@@ -51,10 +51,20 @@ internal static class HeartbeatFile
         return line with { Word = line.Word[..sign], Arguments = rest.Length == 0 ? line.Arguments : [rest, .. line.Arguments] };
     }
 
-    /// <summary>What is shown of a power device never has its password.</summary>
-    private static HeartbeatLine WithoutPassword(HeartbeatLine line) => line is { Word: "stonith_host", Arguments: [var user, var type, _, ..] }
-        ? line with { Origin = line.Origin with { Text = $"{line.Word} {user} {type} ..." } }
-        : line;
+    /// <summary>Only blanks separate the values of a fence device: a password or a host list may have commas.</summary>
+    private static HeartbeatLine WithCommasOfDevice(HeartbeatLine line) =>
+        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Word && HeartbeatWords.Meant(word) == "stonith_host"
+            ? line with { Arguments = rest }
+            : line;
+
+    /// <summary>What is shown of a fence device or a variable never has its values.</summary>
+    private static HeartbeatLine WithoutPassword(HeartbeatLine line) => (HeartbeatWords.Meant(line.Word), line.Arguments) switch
+    {
+        ("stonith_host", [var user, var type, _, ..]) =>
+            line with { Origin = line.Origin with { Text = $"{line.Word} {user} {type} ..." } },
+        ("env", [var variable, ..]) => line with { Origin = line.Origin with { Text = $"{line.Word} {variable.Split('=')[0]}=..." } },
+        _ => line,
+    };
 
     private static string Meaning(string line)
     {

@@ -6,12 +6,6 @@ namespace Membership.Cli.Import.Heartbeat;
 /// <content>haresources: each line is a group with its home; what stands in it starts from left to right and runs together.</content>
 internal sealed partial class HeartbeatImport
 {
-    /// <summary>Scripts behind which data lie that two machines must not write at once.</summary>
-    private static readonly string[] DiskScripts = ["Filesystem", "drbddisk", "drbdupper", "drbdlinks", "LVM", "LVM2", "Raid1", "ServeRAID", "ICP", "datadisk"];
-
-    /// <summary>More scripts that come with heartbeat, in its resource.d.</summary>
-    private static readonly string[] OtherOwnScripts = ["apache", "AudibleAlarm", "db2", "Delay", "ICP", "ids", "IPsrcaddr", "LinuxSCSI", "LVSSyncDaemonSwap", "MailTo", "OCF", "portblock", "WAS", "WinPopup", "Xinetd"];
-
     private static readonly string[] PairRemarks =
     [
         "Two machines without a third cannot tell a dead partner from a cut cable. split: serve-both does what heartbeat did: while they do not see each",
@@ -108,14 +102,18 @@ internal sealed partial class HeartbeatImport
     private void AddGroup(HeartbeatLine group, ImportedNode home, List<(string Key, string Value)> policy, bool isPair, List<ImportedResource> resources)
     {
         var isFenced = _directives.Exists(static line => line.Word is "stonith" or "stonith_host");
-        var disk = group.Arguments.FirstOrDefault(static word => DiskScripts.Contains(word.Split("::")[0]));
+        var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDisk(word.Split("::")[0]));
         var isExclusive = isFenced && disk is not null;
         if (disk is not null && !isExclusive && isPair)
             Decide(group.Origin, $"{disk.Split("::")[0]}: at a cut cable both machines would write to their disks, as with heartbeat. Better write exclusive: true in place of split: serve-both, or add a witness");
+        if (group.Arguments.Any(static word => Parts(word)[0] == "IPaddr2")
+            && group.Arguments.Any(static word => Parts(word)[0] is "ldirectord" or "LVSSyncDaemonSwap"))
+            Decide(group.Origin, "IPaddr2: it moved an address between lo and the interface, and type: ip does not. "
+                + "If a director is also a real server with that address on lo, keep it as type: script, script: IPaddr2");
         string? before = null;
         foreach (var word in group.Arguments)
         {
-            if (Translate(word, group.Origin) is not { } resource)
+            if (Translate(word, group) is not { } resource)
                 continue;
             resource = resource with { Origins = before is null ? [group.Origin] : [] };
             resource = before is null ? resource.With([("prefer", ImportedConfiguration.Quote(home.Name)), .. policy]) : resource.With(("with", ImportedConfiguration.Quote(before)));
@@ -127,22 +125,34 @@ internal sealed partial class HeartbeatImport
     }
 
     // null: nothing has to run for it.
-    private ImportedResource? Translate(string word, OriginalLine origin)
+    private ImportedResource? Translate(string word, HeartbeatLine group)
     {
-        var parts = word.StartsWith("IPv6addr::", StringComparison.Ordinal) ? word.Split("::", 2) : word.Split("::");   // such an address may have :: itself
-        if (char.IsAsciiDigit(word[0]) && word.Count(static letter => letter == '.') >= 3)
-            parts = ["IPaddr", word];
-        switch (parts)
+        var origin = group.Origin;
+        switch (Parts(word))
         {
-            case ["IPaddr" or "IPaddr2" or "IPv6addr", var address, ..]: return Address(address, origin);
+            case ["IPaddr" or "IPaddr2" or "IPv6addr", var address]: return Address(address, origin);
             case ["IPaddr" or "IPaddr2" or "IPv6addr"]:
-                Mistake(origin, $"{word} has no address; write {word}::10.0.0.100/24");
+                Mistake(origin, $"{word} has no address; write {word.TrimEnd(':')}::10.0.0.100/24");
                 return null;
-            case ["SendArp", ..]:
+            case ["IPaddr" or "IPaddr2", ..]:
+                Mistake(origin, $"{word} has more than one argument; write IPaddr::10.0.0.100/24/eth0");
+                return null;
+            case ["SendArp", var announced] when group.Arguments.Any(other => Parts(other) is ["IPaddr" or "IPaddr2", var own]
+                && own.Split('/')[0] == announced.Split('/')[0]):
                 Note(origin, $"{word}: an address is announced by itself, several times");
                 return null;
-            default: return Script(parts, origin);
+            case var parts: return Script(parts, origin);
         }
+    }
+
+    // The script and its arguments. heartbeat passes them through a shell, so an empty field is no argument.
+    private static string[] Parts(string word)
+    {
+        if (word.StartsWith("IPv6addr::", StringComparison.Ordinal))
+            return word.Split("::", 2, StringSplitOptions.RemoveEmptyEntries);   // such an address may have :: itself
+        var fields = word.Split("::");
+        string[] parts = [fields[0], .. fields.Skip(1).Where(static field => field.Length > 0)];
+        return char.IsAsciiDigit(word[0]) && parts[0].Count(static letter => letter == '.') >= 3 ? ["IPaddr", .. parts] : parts;
     }
 
     // address/mask/interface:label/broadcast, where the third part may be the broadcast address.
@@ -158,6 +168,13 @@ internal sealed partial class HeartbeatImport
             Mistake(origin, address is null ? why : $"{card} is not the name of a network interface");
             return null;
         }
+        var rest = parts.Skip(2).ToList();
+        var named = rest.FindIndex(static part => !char.IsAsciiDigit(part[0]));
+        if (named >= 0 && rest[named].Contains(':', StringComparison.Ordinal))
+            Differs(origin, $"{parts[0]}: has no label {rest[named]} any more: ip address shows it, ifconfig {rest[named]} does not");
+        foreach (var other in rest.Where((_, index) => index != named))
+            Differs(origin, $"{parts[0]}: its broadcast address {other} is not imported; "
+                + "the highest address of the network serves as that");
         var resource = new ImportedResource(Unique(address.Split('/')[0].Replace(':', '-')), "ip").With(("address", ImportedConfiguration.Quote(address)));
         return card is null ? resource : resource.With(("interface", ImportedConfiguration.Quote(card)));
     }
@@ -177,13 +194,18 @@ internal sealed partial class HeartbeatImport
         if (arguments.Length == 0 && !isOwn && _choices.Machine.HasUnit(script))
             return new ImportedResource(name, "systemd").With(("unit", ImportedConfiguration.Quote(script)));
         if (!isOwn && !_choices.Machine.HasFile($"/etc/init.d/{script}") && !script.StartsWith('/'))
-            Decide(origin, DiskScripts.Contains(script) || OtherOwnScripts.Contains(script)
-                ? $"{script}: a script of heartbeat, which this machine does not have; leave the package heartbeat installed on both"
-                : $"{script}: this machine has neither a script nor a unit of that name; where it is a unit write type: systemd, unit: {script}");
-        var resource = new ImportedResource(name, "script").With(("script", ImportedConfiguration.Quote(script)));
-        if (arguments.Length > 0)
-            resource = resource.With(("arguments", $"[{string.Join(", ", arguments.Select(ImportedConfiguration.Quote))}]"));
-        return resource.With(("status", "text"));
+            Decide(origin, $"{script}: {HeartbeatScripts.WhenMissing(script)}");
+        var resource = HeartbeatScripts.Resource(name, script, arguments);
+        if (resource.Type == "script")
+            Differs(origin, $"{name}: heartbeat waited for a script without a limit; raise start_timeout, stop_timeout (60s each) "
+                + "or check_timeout (10s, for status) if it needs longer");
+        if (HeartbeatScripts.IsMonitored(script))
+            Differs(origin, $"{name}: its status is called every 10s on all nodes, "
+                + "to notice a failure and a disk that is in use on the standby");
+        else if (resource.Type == "script")
+            Note(origin, $"{name}: as with heartbeat, a failure after its start goes unnoticed; if its status is reliable, "
+                + "delete monitor: false");
+        return resource;
     }
 
     private static string Name(string text) => ImportRules.ResourceName(text, "resource", 60);

@@ -106,12 +106,16 @@ internal sealed partial class HeartbeatImport
         foreach (var line in _directives)
             if (HeartbeatWords.ReasonOf(line.Word) is { } reason)
                 _notes.Add(ImportNote.At(line.Origin, HeartbeatWords.KindOf(line.Word), $"{line.Origin.Text}: {reason}"));
+            else if (HeartbeatWords.IsSingle(line.Word) && Last(line.Word) is { } last && last.Origin != line.Origin)
+                Note(line.Origin, $"{line.Origin.Text}: not imported; line {last.Origin.Number} replaces it");
     }
 
     // Both machines must say the same. Only the way to the other one differs, and where each writes its log.
     private void Compare(HeartbeatHost other)
     {
-        static IEnumerable<string> Common(IReadOnlyList<HeartbeatLine> lines) => lines.Where(static line => line.Word is not ("ucast" or "ucast6") && !line.Word.Contains("log", StringComparison.Ordinal)).Select(static line => line.Origin.Text);
+        static IEnumerable<string> Common(IReadOnlyList<HeartbeatLine> lines) => lines.Where(static line =>
+            line.Word is not ("ucast" or "ucast6") && !line.Word.Contains("log", StringComparison.Ordinal))
+            .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");   // the text hides the values of a fence device
         void Tell(string file, IReadOnlyList<HeartbeatLine> here, IReadOnlyList<HeartbeatLine> there)
         {
             foreach (var line in there.Where(line => Common([line]).Except(Common(here)).Any()))

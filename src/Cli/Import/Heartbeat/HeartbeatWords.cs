@@ -40,6 +40,11 @@ internal static class HeartbeatWords
     /// <summary>One sentence for a directive of which nothing is made; null: something is.</summary>
     public static string? ReasonOf(string word) => Reasons.GetValueOrDefault(word);
 
+    /// <summary>Whether only the last line with this directive counts.</summary>
+    public static bool IsSingle(string word) =>
+        word is "keepalive" or "deadtime" or "initdead" or "auto_failback" or "nice_failback" or "crm" or "pacemaker" or "autojoin"
+            or "cluster";
+
     /// <summary>What such a directive asks of the operator.</summary>
     public static NoteKind KindOf(string word) => word switch
     {

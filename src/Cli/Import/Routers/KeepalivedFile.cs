@@ -4,8 +4,14 @@ using System.Text.RegularExpressions;
 namespace Membership.Cli.Import.Routers;
 
 /// <summary>A line of keepalived.conf: its words, and the lines in braces behind it.</summary>
-internal sealed record KeepalivedLine(OriginalLine Origin, IReadOnlyList<string> Words)
+internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> words)
 {
+    /// <summary>Where it stands.</summary>
+    public OriginalLine Origin { get; } = origin;
+
+    /// <summary>At least one.</summary>
+    public IReadOnlyList<string> Words { get; } = words;
+
     /// <summary>What stands in its braces.</summary>
     public List<KeepalivedLine> Lines { get; } = [];
 
@@ -15,8 +21,26 @@ internal sealed record KeepalivedLine(OriginalLine Origin, IReadOnlyList<string>
     /// <summary>The second word; empty where there is none.</summary>
     public string Value => Words.Count > 1 ? Words[1] : "";
 
-    /// <summary>The last line in it with that word, which counts.</summary>
-    public KeepalivedLine? Last(string key) => Lines.FindLast(line => line.Key == key);
+    /// <summary>The import has made something of it. The lines in its braces count separately.</summary>
+    public bool IsUsed { get; private set; }
+
+    /// <summary>A note covers it, with the lines in its braces.</summary>
+    public bool IsReported { get; set; }
+
+    /// <summary>Uses the last line in it with that word, which counts.</summary>
+    public KeepalivedLine? Last(string key) => Lines.FindLast(line => line.Key == key)?.Use();
+
+    /// <summary>Uses the lines in the braces of all its sections with one of these words.</summary>
+    public List<KeepalivedLine> Entries(params string[] keys) =>
+        [.. Lines.Where(line => keys.Contains(line.Key)).SelectMany(static section => section.Use().Lines)
+            .Select(static line => line.Use())];
+
+    /// <summary>Marks it as used.</summary>
+    public KeepalivedLine Use()
+    {
+        IsUsed = true;
+        return this;
+    }
 }
 
 /// <summary>Reads the line format of keepalived.conf(5). Takes any text.</summary>
@@ -50,7 +74,7 @@ internal static partial class KeepalivedFile
             if (Definition().Match(line.Text) is { Success: true } definition)
                 values[definition.Groups[1].Value] = Filled(line.Text[definition.Length..]);
             else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{line.Text.Replace('\t', ' ')}: a line for certain machines only; delete those of the others, and the words that begin with @"));
+                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{Shown([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: a line for certain machines only; delete those of the others, and the words that begin with @"));
             else
                 Read(line, Filled(line.Text), open, notes);
         }
@@ -91,7 +115,8 @@ internal static partial class KeepalivedFile
     [GeneratedRegex(@"\$\{?([A-Za-z_]\w*)\}?")]
     private static partial Regex Parameter();
 
-    private static string Shown(List<string> words) => words[0] == "auth_pass" ? words[0] : string.Join(' ', words);
+    private static string Shown(List<string> words) =>
+        string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);
 
     // Quotes of either kind keep blanks, and the signs of a comment.
     private static char QuoteAfter(char quote, char letter) => quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;

@@ -34,7 +34,7 @@ internal sealed partial class KeepalivedImport
     // Of scripts, other than of settings, keepalived takes the first of a kind.
     private KeepalivedLine? Script(KeepalivedLine section, string key)
     {
-        var scripts = section.Lines.Where(line => line.Key == key).ToList();
+        var scripts = section.Lines.Where(line => line.Key == key).Select(static line => line.Use()).ToList();
         foreach (var ignored in scripts.Skip(1)) Tell(NoteKind.Information, ignored.Origin, $"{ignored.Origin.Text}: keepalived ignores it, because {key} stands before it already; left out");
         return scripts.FirstOrDefault();
     }

@@ -32,7 +32,10 @@ internal sealed partial class KeepalivedImport
             NoteOf(line);
         var routers = _lines.Where(static line => line.Key == "vrrp_instance").Select(ReadInstance).ToList();
         foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group"))
-            Join(group, routers);
+            Join(group.Use(), routers);
+        KeepalivedLeftovers.Report(_lines, _notes);
+        foreach (var router in routers.Where(static router => !IsSomething(router)))
+            Tell(NoteKind.Difference, router.Origin, $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
         return [.. routers.Where(IsSomething)];
     }
 
@@ -42,10 +45,15 @@ internal sealed partial class KeepalivedImport
     // A group moves as one: the first leads, each other one stays with the one before it, and what speaks for a machine speaks for all of them.
     private void Join(KeepalivedLine group, List<VirtualRouter> routers)
     {
-        var names = (group.Last("group") ?? group).Lines.Where(line => line.Lines.Count == 0 && !line.Key.StartsWith("notify", StringComparison.Ordinal)).SelectMany(static line => line.Words).ToList();
+        var names = (group.Last("group") ?? group).Lines
+            .Where(line => line.Lines.Count == 0 && !line.Key.StartsWith("notify", StringComparison.Ordinal))
+            .SelectMany(static line => line.Use().Words).ToList();
         foreach (var line in group.Lines.Where(line => line.Key != "group" && !names.Contains(line.Key)))
             NoteOf(line);
         var all = names.Select(name => routers.Find(router => router.Name == name && _grouped.Add(name))).OfType<VirtualRouter>().ToList();
+        if (names.Except(all.Select(static router => router.Name)).ToList() is [_, ..] others)
+            Tell(NoteKind.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
+                + $"because it is no vrrp_instance or is in an earlier group: {string.Join(", ", others)}");
         if (all.Count == 0)
             return;
         var members = all.Exists(IsSomething) ? all.FindAll(IsSomething) : all[..1];
@@ -53,16 +61,22 @@ internal sealed partial class KeepalivedImport
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
             members[index] = members[index] with { Follows = members[index - 1].Name };
-        members[0] = members[0] with { Probes = Few(Probes(group, all.SelectMany(static router => router.Addresses)).Concat(all.SelectMany(static router => router.Probes))) };
+        members[0] = members[0] with { Probes = Few(group, Probes(group, all.SelectMany(static router => router.Addresses)).Concat(all.SelectMany(static router => router.Probes))) };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. Hooks(group, "GROUP", 0)] };
         routers.InsertRange(place, members);
     }
 
-    private static IReadOnlyList<string> Few(IEnumerable<string> probes) => [.. probes.Distinct().Take(ImportRules.ProbesMax)];
+    private List<string> Few(KeepalivedLine section, IEnumerable<string> probes)
+    {
+        var all = probes.Distinct().ToList();
+        foreach (var probe in all.Skip(ImportRules.ProbesMax))
+            Tell(NoteKind.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ImportRules.ProbesMax} probes");
+        return [.. all.Take(ImportRules.ProbesMax)];
+    }
 
     private VirtualRouter ReadInstance(KeepalivedLine instance)
     {
-        foreach (var line in instance.Lines)
+        foreach (var line in instance.Use().Lines)
             NoteOf(line);
         var (interval, priority, isMaster) = (Number(instance.Last("advert_int"), 1), Priority(instance), IsMaster(instance));
         var addresses = Addresses(instance);
@@ -73,12 +87,12 @@ internal sealed partial class KeepalivedImport
             RankText = string.Create(CultureInfo.InvariantCulture, $"priority {priority}"),
             IsFirst = isMaster,
             // Beside state MASTER, and for the owner of the address, keepalived takes neither of the two.
-            Preempts = isMaster || instance.Lines.FindLast(static line => line.Key is "nopreempt" or "preempt")?.Key != "nopreempt",
+            Preempts = isMaster || instance.Lines.FindLast(static line => line.Key is "nopreempt" or "preempt")?.Use().Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : Number(instance.Last("preempt_delay"), 0)),
             Silence = TimeSpan.FromSeconds((3 * interval) + ((SkewOfPriority - Math.Clamp(priority, 1, 254)) / SkewOfPriority * Math.Min(interval, 1))),
             Source = Parse(instance.Last("unicast_src_ip")?.Value ?? instance.Last("mcast_src_ip")?.Value),
-            Peers = [.. (instance.Last("unicast_peer")?.Lines ?? []).Select(static line => Parse(line.Key)).OfType<IPAddress>()],
-            Probes = Few(Probes(instance, addresses)),
+            Peers = [.. instance.Entries("unicast_peer").Select(static line => Parse(line.Key)).OfType<IPAddress>()],
+            Probes = Few(instance, Probes(instance, addresses)),
             Hooks = [.. Hooks(instance, "INSTANCE", priority)],
         };
     }
@@ -101,7 +115,7 @@ internal sealed partial class KeepalivedImport
 
     private List<ServiceAddress> Addresses(KeepalivedLine instance)
     {
-        var lines = instance.Lines.Where(static line => line.Key is "virtual_ipaddress" or "virtual_ipaddress_excluded").SelectMany(static line => line.Lines).ToList();
+        var lines = instance.Entries("virtual_ipaddress", "virtual_ipaddress_excluded");
         // VRRP for IPv6 asks for such an address, and mostly it serves nobody.
         var local = lines.FindAll(static line => Parse(line.Key) is { IsIPv6LinkLocal: true });
         if (local.Count < lines.Count)
@@ -128,6 +142,10 @@ internal sealed partial class KeepalivedImport
         var device = line.Words.SkipWhile(static word => word != "dev").Skip(1).FirstOrDefault() ?? card;
         if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
             Tell(NoteKind.Difference, line.Origin, $"{parts[0]}: has no label {label} any more: ip address shows it, ifconfig {label} does not");
+        var options = line.Words.Where((word, index) => index > 0 && word is not ("dev" or "label")
+            && line.Words[index - 1] is not ("dev" or "label")).ToList();
+        if (options.Count > 0)
+            Tell(NoteKind.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
         if (address is not null && (device is null || ImportRules.IsInterface(device)))
             return new ServiceAddress(address, device, line.Origin);
         Mistake(line.Origin, address is null ? why : $"{device} is not the name of a network interface");
@@ -149,7 +167,10 @@ internal sealed partial class KeepalivedImport
     private void NoteOf(KeepalivedLine line)
     {
         if (KeepalivedWords.Of(line.Key) is var (kind, reason))
+        {
             Tell(kind, line.Origin, $"{line.Origin.Text}: {reason}");
+            line.IsReported = true;
+        }
         if (line.Key is "vrrp_script")
             NoteOfScript(line);
         if (line.Key is "global_defs" && line.Last("script_user") is { Value: not "root" } user)

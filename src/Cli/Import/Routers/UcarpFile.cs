@@ -10,6 +10,9 @@ internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<st
     /// <summary>Words that ucarp does not know, or does not read.</summary>
     public IReadOnlyList<string> Strays { get; init; } = [];
 
+    /// <summary>Variables of its settings file that the import does not know.</summary>
+    public IReadOnlyList<string> UnknownVariables { get; init; } = [];
+
     /// <summary>Addresses of other stanzas of the same /etc/network/interfaces, by their interface: there lies the one that <c>ifup eth0:ucarp</c> sets.</summary>
     public IReadOnlyDictionary<string, string> Stanzas { get; init; } = new Dictionary<string, string>();
 
@@ -92,9 +95,10 @@ internal static partial class UcarpFile
     private static IEnumerable<UcarpSettings> Settings(string file, string[] lines)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        if (Number().Match(Path.GetFileName(file)) is { Success: true } number)
+        var number = Number().Match(Path.GetFileName(file));
+        if (number.Success)
             options["vhid"] = number.Groups[1].Value.TrimStart('0');
-        var (first, strays) = (0, new List<string>());
+        var (first, strays, unknown) = (0, new List<string>(), new List<string>());
         for (var index = 0; index < lines.Length; index++)
         {
             if (Assignment().Match(lines[index]) is not { Success: true } match)
@@ -104,11 +108,14 @@ internal static partial class UcarpFile
                 strays.AddRange(UcarpOptions.Read(ShellWords(value), options));
             else if (UcarpOptions.ByWord(key) is { } name && value.Length > 0)
                 options[name] = value;
+            else if (value.Length > 0)
+                unknown.Add(key);
             if (key == "VIP_ADDRESS")
                 first = index + 1;
         }
-        if (options.ContainsKey("addr"))
-            yield return new UcarpSettings(new OriginalLine(file, first, Shown(options)), options) { Strays = strays };
+        var origin = new OriginalLine(file, first, Shown(options));
+        if (options.ContainsKey("addr") || (number.Success && lines.Any(Assignment().IsMatch)))
+            yield return new UcarpSettings(origin, options) { Strays = strays, UnknownVariables = unknown };
     }
 
     // ucarp-vip 10.0.0.254 below an iface; a second one has :1 behind its words.
@@ -136,7 +143,7 @@ internal static partial class UcarpFile
             else if (UcarpOptions.IsOn(value))
                 entry.Options[option] = UcarpOptions.Flag;
         }
-        return [.. found.Values.Where(static entry => entry.Options.ContainsKey("addr")).Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, Shown(entry.Options)), entry.Options) { Strays = entry.Strays, Stanzas = stanzas })];
+        return [.. found.Values.Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, Shown(entry.Options)), entry.Options) { Strays = entry.Strays, Stanzas = stanzas })];
     }
 
     /// <summary>The address of each interface in an /etc/network/interfaces, with the length or the mask of its network where that is said.</summary>

@@ -25,7 +25,11 @@ internal static class UcarpImport
     public static IReadOnlyList<RouterMachine> Run(string file, IReadOnlyList<UcarpSettings> all, List<ImportNote> notes, ThisMachine? machine = null)
     {
         var machines = new List<List<VirtualRouter>> { new() };
-        foreach (var router in all.Select(settings => Translate(settings, notes, machine ?? ThisMachine.Unknown)).OfType<VirtualRouter>())
+        var isIdle = all.ToLookup(settings => settings["addr"] is null && all.Count > 1);
+        notes.AddRange(isIdle[true].Select(static idle =>
+            ImportNote.At(idle.Origin, NoteKind.Decision, $"{idle.Origin.Text}: not imported, because it has no address")));
+        foreach (var router in isIdle[false].Select(settings => Translate(settings, notes, machine ?? ThisMachine.Unknown))
+            .OfType<VirtualRouter>())
         {
             if (machines.Find(each => !each.Exists(other => other.Name == router.Name)) is not { } free)
                 machines.Add(free = []);
@@ -53,6 +57,9 @@ internal static class UcarpImport
                 Tell(NoteKind.Mistake, $"--{option} is {value}, which only the shell knows; type the line as ps -C ucarp -o args= shows it, behind mbr config import --");
         foreach (var stray in settings.Strays)
             Tell(stray.StartsWith('-') ? NoteKind.Mistake : NoteKind.Decision, stray.StartsWith('-') ? $"{stray} is no option of ucarp; delete it, or correct the word" : $"{stray}: ucarp does not read it, nor does the import; an option begins with -");
+        if (settings.UnknownVariables.Count > 0)
+            Tell(NoteKind.Difference,
+                $"{string.Join(", ", settings.UnknownVariables)}: not imported; the import knows no option of ucarp for it");
         if (notes.Skip(before).Any(static note => note.IsMistake))
             return null;
         var card = settings["interface"]?.Split(':')[0];

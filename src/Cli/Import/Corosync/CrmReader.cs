@@ -1,0 +1,188 @@
+using System.Text;
+using Membership.Cli.Import.Routers;
+
+namespace Membership.Cli.Import.Corosync;
+
+/// <summary>Sorts the statements of <c>crm configure show</c> into a <see cref="PacemakerFile"/>.</summary>
+internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
+{
+    private const string EndMark = "end";
+
+    private static readonly string[] Sections =
+        ["params", "meta", "op", "op_params", "op_meta", "operations", "utilization", "attributes"];
+
+    private readonly Dictionary<string, List<string>> _templates = new(StringComparer.Ordinal);
+
+    /// <summary>Reads any text.</summary>
+    public void Read(string text)
+    {
+        var statements = new List<(int Number, List<string> Words)>();
+        foreach (var (number, line) in Lines(text))
+        {
+            // An open quote would swallow the rest of the line, and with it perhaps a password.
+            if (UcarpFile.ShellWords($"{line} {EndMark}") is not [.. var words, EndMark])
+                Refuse(new OriginalLine(file.Name, number, ""), "a quote is never closed; close it");
+            else if (words is [var first, ..] && statements.Count > 0
+                && (Sections.Contains(first) || first.Contains('=', StringComparison.Ordinal)))
+                statements[^1].Words.AddRange(words);
+            else
+                statements.Add((number, [.. words.SkipWhile(static word => word is "sudo" or "crm" or "configure")]));
+        }
+        foreach (var (_, words) in statements)
+            if (words is ["rsc_template", var name, _, ..])
+                _templates.TryAdd(name, words[2..]);
+        foreach (var (number, words) in statements)
+            ReadStatement(shown => new OriginalLine(file.Name, number, shown), words);
+    }
+
+    private void ReadStatement(Func<string, OriginalLine> at, List<string> words)
+    {
+        switch (words)
+        {
+            case [] or ["commit"]:
+                break;
+            case ["primitive", var name, var agent, .. var rest]:
+                ReadPrimitive(at, name, agent, rest);
+                break;
+            case ["fencing_topology" or "fencing-topology", .. var rest]:
+                ReadLevels(at, rest);
+                break;
+            case ["property", .. var rest]:
+                file.Properties.AddRange(Pairs(at, rest));
+                break;
+            case ["rsc_defaults" or "op_defaults", .. var rest]:
+                file.Others.AddRange(Pairs(at, rest).Select(pair => new PacemakerItem(at($"{words[0]} {pair.Name}"))));
+                break;
+            case ["node", var id, var name, .. var rest] when id.EndsWith(':') || id.StartsWith("$id=", StringComparison.Ordinal):
+                AddNode(at, id.TrimEnd(':').Split('=')[^1], name, rest);
+                break;
+            case ["node", var name, .. var rest]:
+                AddNode(at, "", name, rest);
+                break;
+            case ["xml", .. var rest] when rest.Exists(static word => word.Contains("stonith", StringComparison.Ordinal)
+                || word.Contains("fencing", StringComparison.Ordinal)):
+                Refuse(at(""), $"fencing is configured as raw XML in this line; {PacemakerFile.Export}");
+                break;
+            case ["group" or "clone" or "ms" or "master", var name, .. var rest]:
+                var members = rest.TakeWhile(static word => !Sections.Contains(word)).ToList();
+                file.Parents.Add((name, members, Settings(at, rest[members.Count..], refuse: null)));
+                file.Others.Add(new PacemakerItem(at($"{words[0]} {name}")));
+                break;
+            default:
+                ReadBan(words);
+                file.Others.Add(new PacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
+                break;
+        }
+    }
+
+    private void ReadPrimitive(Func<string, OriginalLine> at, string name, string agent, List<string> words)
+    {
+        List<string> template = [agent];
+        if (agent.StartsWith('@'))
+            template = _templates.GetValueOrDefault(agent[1..]) ?? [];
+        if (template is not [var type, .. var defaults])
+        {
+            Refuse(at(""), $"primitive {name}: its template {agent[1..]} is not in the file; {PacemakerFile.Export}");
+            return;
+        }
+        if (!type.StartsWith("stonith:", StringComparison.Ordinal))
+        {
+            type = type.Split('=')[0];
+            file.Others.Add(new PacemakerItem(at($"primitive {name} ({type})"), type));
+            return;
+        }
+        var origin = at($"{type} {name}");
+        void RefuseDevice(string text) => Refuse(origin, $"{origin.Text}: {text}");
+        var own = Settings(at, words, RefuseDevice);
+        var inherited = Settings(at, defaults, RefuseDevice).FindAll(each => !own.Exists(other => other.Name == each.Name));
+        file.Devices.Add(new PacemakerDevice(origin, name, type["stonith:".Length..], [.. own, .. inherited]));
+    }
+
+    // The keyword params is optional at the beginning.
+    private static List<ForeignSetting> Settings(Func<string, OriginalLine> at, List<string> words, Action<string>? refuse)
+    {
+        var settings = new List<ForeignSetting>();
+        void Add(string name, string value) => settings.Add(new ForeignSetting(at(name), name, value));
+        var section = "";
+        for (var index = 0; index < words.Count && !words[index].StartsWith('#'); index++)
+        {
+            var word = words[index];
+            if (Sections.Contains(word))
+            {
+                section = word;
+                if (word is not ("params" or "meta"))
+                    Add(word == "op" && index + 1 < words.Count ? $"op {words[index + 1].Split('=')[0]}" : word, "");
+            }
+            else if (section is not ("" or "params" or "meta") || word.StartsWith("$id=", StringComparison.Ordinal))
+                continue;
+            else if (word.Split('=', 2) is [[not ('$' or '@'), ..] name, var value])
+                Add(section == "meta" || (section == "" && name == "description") ? $"meta {name}" : name, value);
+            else
+            {
+                // Not quoted: it may be the second half of a password.
+                refuse?.Invoke("its settings have a rule, a reference or a word that is not NAME=VALUE; quote values with blanks, "
+                    + $"or {PacemakerFile.Export}");
+                break;
+            }
+        }
+        return settings;
+    }
+
+    private void ReadLevels(Func<string, OriginalLine> at, List<string> words)
+    {
+        var (kind, target, index) = (LevelTarget.All, "", 0);
+        foreach (var word in words.TakeWhile(static word => !word.StartsWith('#')))
+            if (word.StartsWith("pattern:", StringComparison.Ordinal))
+                (kind, target, index) = (LevelTarget.Pattern, word["pattern:".Length..], 0);
+            else if (word.StartsWith("attr:", StringComparison.Ordinal))
+                (kind, target, index) = (LevelTarget.Attribute, word["attr:".Length..], 0);
+            else if (word.EndsWith(':'))
+                (kind, target, index) = (LevelTarget.Name, word[..^1], 0);
+            else if (word.Split(',') is var devices && devices.Contains(""))
+                Refuse(at(""), $"fencing_topology {word}: write the devices of one level with commas and without blanks");
+            else
+                file.Levels.Add(new PacemakerLevel(at($"fencing_topology {$"{target} {word}".TrimStart()}"), kind, target, ++index,
+                    devices));
+    }
+
+    private void ReadBan(List<string> words)
+    {
+        switch (words)
+        {
+            case ["location", _, var resource, .., [.. var score, ':'], var node] when PacemakerFile.IsBan(score):
+                file.Bans.Add((resource, node));
+                break;
+            case ["location", _, var resource, "rule", .., [.. var score, ':'], "#uname", "eq", var node] when PacemakerFile.IsBan(score):
+                file.Bans.Add((resource, node));
+                break;
+        }
+    }
+
+    private void AddNode(Func<string, OriginalLine> at, string id, string nameAndType, List<string> words)
+    {
+        var name = nameAndType.Split(':')[0];
+        file.Nodes.Add(new PacemakerNode(at($"node {name}"), id, name, [.. Pairs(at, words)]));
+    }
+
+    private static IEnumerable<ForeignSetting> Pairs(Func<string, OriginalLine> at, List<string> words) =>
+        from word in words
+        let pair = word.Split('=', 2)
+        where pair is [not "$id", _]
+        select new ForeignSetting(at(pair[0]), pair[0], pair[1]);
+
+    // A backslash at the end of a line continues the statement.
+    private static IEnumerable<(int Number, string Text)> Lines(string text)
+    {
+        var lines = text.Split('\n');
+        for (var index = 0; index < lines.Length; index++)
+        {
+            var (number, line) = (index + 1, new StringBuilder(lines[index].Trim()));
+            while (line.Length > 0 && line[^1] == '\\')
+                line.Remove(line.Length - 1, 1).Append(' ').Append(++index < lines.Length ? lines[index].Trim() : "");
+            if (line.Length > 0 && line[0] != '#')
+                yield return (number, line.ToString());
+        }
+    }
+
+    private void Refuse(OriginalLine at, string text) => notes.Add(ImportNote.At(at, NoteKind.Mistake, text));
+}

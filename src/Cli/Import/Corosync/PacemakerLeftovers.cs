@@ -1,0 +1,38 @@
+namespace Membership.Cli.Import.Corosync;
+
+/// <summary>Lists the parts of Pacemaker's configuration that are not imported.</summary>
+internal static class PacemakerLeftovers
+{
+    /// <summary>Properties that Pacemaker maintains itself.</summary>
+    private static readonly string[] Bookkeeping =
+        ["dc-version", "cluster-infrastructure", "cluster-name", "last-lrm-refresh", "have-watchdog", "expected-quorum-votes"];
+
+    /// <summary>Adds a note for each resource, constraint, node attribute and unused property.</summary>
+    public static void Report(PacemakerFile file, ForeignSettings properties, PacemakerNames names, List<ImportNote> notes)
+    {
+        foreach (var item in file.Others)
+            notes.Add(ImportNote.At(item.Origin, NoteKind.Decision, $"{item.Origin.Text}: not imported; {Remedy(item.Agent)}"));
+        foreach (var property in properties.Unused)
+            notes.Add(Bookkeeping.Contains(property.Name)
+                ? ImportNote.At(property.Origin, NoteKind.Information,
+                    $"property {property.Name}: not imported; Pacemaker sets it for its own use")
+                : ImportNote.At(property.Origin, NoteKind.Decision, $"property {property.Name}: not imported; {Remedy("")}"));
+        foreach (var node in file.Nodes)
+            if (names.Find(node.Name) is null)
+                notes.Add(ImportNote.At(node.Origin, NoteKind.Decision,
+                    $"{node.Origin.Text}: not imported; corosync.conf has no such node"));
+            else if (node.Attributes.Count > 0)
+                notes.Add(ImportNote.At(node.Origin, NoteKind.Decision,
+                    $"{node.Origin.Text}: its attributes are not "
+                        + $"imported: {string.Join(", ", node.Attributes.Select(static each => each.Name))}"));
+    }
+
+    private static string Remedy(string agent) => agent.Split(':') switch
+    {
+        [""] => "see docs/operating/from-corosync.md, \"Resources, constraints and properties\"",
+        [.., "IPaddr" or "IPaddr2" or "IPv6addr"] => "write it into resources: with type: ip",
+        ["systemd" or "service", ..] => "write it into resources: with type: systemd",
+        ["lsb" or "heartbeat", ..] => "write it into resources: with type: script",
+        _ => "there is no type for OCF agents: run the service as a unit or a script",
+    };
+}

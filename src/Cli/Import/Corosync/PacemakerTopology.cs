@@ -1,0 +1,84 @@
+using System.Text.RegularExpressions;
+
+namespace Membership.Cli.Import.Corosync;
+
+/// <summary>The fencing levels of each node.</summary>
+internal sealed class PacemakerTopology
+{
+    private static readonly TimeSpan MatchLimit = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, List<PacemakerLevel>> _selected = new(StringComparer.Ordinal);
+    private readonly IReadOnlyList<PacemakerLevel> _levels;
+    private readonly List<ImportNote> _notes;
+
+    /// <summary>Selects the levels of each node; what is wrong goes to <paramref name="notes"/>.</summary>
+    public PacemakerTopology(IReadOnlyList<ImportedNode> nodes, PacemakerFile file, PacemakerNames names, List<ImportNote> notes)
+    {
+        (_levels, _notes) = (file.Levels, notes);
+        var ids = file.Devices.Select(static device => device.Name).ToHashSet(StringComparer.Ordinal);
+        foreach (var level in _levels.Where(level => level.Devices.Count == 0 || !level.Devices.All(ids.Contains)))
+            Report(level, NoteKind.Mistake, "it names a device that is not in the file; add the device, or correct the level");
+        foreach (var node in nodes)
+        {
+            var matching = _levels.Where(level => Selects(level, node, names)).GroupBy(static level => level.Kind)
+                .MinBy(static kind => kind.Key)?.ToList() ?? [];
+            _selected[node.Name] = matching;
+            if (matching is [{ Kind: not LevelTarget.Name } first, ..]
+                && matching.Find(level => level.Target != first.Target) is { } second)
+                Report(second, NoteKind.Mistake,
+                    $"both {first.Target} and {second.Target} select {node.Name}; write its levels under its name");
+        }
+    }
+
+    /// <summary>The ids of the devices in each level of a node, in order. Empty: the node has no topology.</summary>
+    public List<List<string>> LevelsOf(ImportedNode node) =>
+    [
+        .. _selected[node.Name].GroupBy(static level => level.Index).OrderBy(static same => same.Key)
+            .Select(static same => same.SelectMany(static level => level.Devices).Distinct().ToList()),
+    ];
+
+    /// <summary>Reports the levels that no node uses.</summary>
+    /// <param name="usedAlone">Ids of the devices that fence a node without topology.</param>
+    public void ReportUnused(IReadOnlySet<string> usedAlone)
+    {
+        const string Unused = "it is for no node of the corosync.conf by its name, pattern or attribute";
+        var used = _selected.Values.SelectMany(static levels => levels).ToHashSet();
+        foreach (var level in _levels.Where(level => !used.Contains(level)))
+            if (level.Devices.Count > 1 && level.Devices.Any(usedAlone.Contains))
+                Report(level, NoteKind.Mistake,
+                    $"{Unused}, so one of its devices alone would count as power-off; correct its target, or delete it");
+            else
+                Report(level, NoteKind.Decision, $"not imported: {Unused}, or more specific levels replace it");
+    }
+
+    private bool Selects(PacemakerLevel level, ImportedNode node, PacemakerNames names) => level.Kind switch
+    {
+        LevelTarget.Name => names.Find(level.Target) == node,
+        LevelTarget.Attribute => names.AttributesOf(node).Contains(level.Target),
+        LevelTarget.Pattern => names.NameOf(node) is { } name && Matches(level, name),
+        _ => true,
+    };
+
+    private bool Matches(PacemakerLevel level, string name)
+    {
+        const string Problem = "its pattern cannot be evaluated here; write the levels under the names of the nodes";
+        if (level.Target.Contains("[:", StringComparison.Ordinal))   // .NET would misread a POSIX class like [[:digit:]]
+            Report(level, NoteKind.Mistake, Problem);
+        try
+        {
+            return Regex.IsMatch(name, level.Target, RegexOptions.CultureInvariant, MatchLimit);
+        }
+        catch (Exception error) when (error is ArgumentException or RegexMatchTimeoutException)
+        {
+            Report(level, NoteKind.Mistake, Problem);
+            return false;
+        }
+    }
+
+    private void Report(PacemakerLevel level, NoteKind kind, string text)
+    {
+        var note = ImportNote.At(level.Origin, kind, $"{level.Origin.Text}: {text}");
+        if (!_notes.Contains(note))
+            _notes.Add(note);
+    }
+}

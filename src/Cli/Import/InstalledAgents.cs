@@ -1,0 +1,65 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Xml;
+using System.Xml.Linq;
+using Membership.Daemon.Configuration;
+
+namespace Membership.Cli.Import;
+
+/// <summary>Asks the fence agents of this machine which parameters they accept. Printing metadata contacts no device.</summary>
+internal static class InstalledAgents
+{
+    private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly XmlReaderSettings Plain =
+        new() { Async = true, DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = 1024 * 1024 };
+
+    /// <summary>
+    /// The parameters of each known agent that is installed and answers. All parameters of the others are passed on unchecked.
+    /// </summary>
+    public static async Task<IReadOnlyDictionary<string, IReadOnlySet<string>>> AskAsync(
+        IEnumerable<string> agents, ThisMachine machine, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var answers = new Dictionary<string, IReadOnlySet<string>>(StringComparer.Ordinal);
+        foreach (var agent in agents.Distinct().Where(FenceAgents.Names.Contains))
+            if (Folders.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(machine.HasFile) is { } program
+                && await AskAsync(program, time, cancellationToken) is { Count: > 0 } parameters)
+                answers[agent] = parameters;
+        return answers;
+    }
+
+    private static async Task<HashSet<string>?> AskAsync(string program, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var process = new Process();
+        process.StartInfo = new ProcessStartInfo(program, ["-o", "metadata"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        try
+        {
+            process.Start();
+        }
+        catch (Win32Exception)
+        {
+            return null;   // config check reports an agent that cannot run
+        }
+        try
+        {
+            process.StandardInput.Close();
+            process.BeginErrorReadLine();
+            using var reader = XmlReader.Create(process.StandardOutput, Plain);
+            var metadata = await XElement.LoadAsync(reader, LoadOptions.None, cancellationToken).WaitAsync(Limit, time, cancellationToken);
+            return [.. metadata.Descendants("parameter").Attributes("name").Select(static name => name.Value)];
+        }
+        catch (Exception error) when (error is XmlException or TimeoutException)
+        {
+            return null;   // and one that prints no metadata
+        }
+        finally
+        {
+            process.Kill(entireProcessTree: true);
+        }
+    }
+}

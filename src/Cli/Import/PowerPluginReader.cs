@@ -1,0 +1,174 @@
+using System.Text.RegularExpressions;
+using Membership.Daemon.Configuration;
+
+namespace Membership.Cli.Import;
+
+/// <summary>
+/// Reads the settings of one fence device. Each setting is translated, passed on to the agent, or reported as not imported.
+/// </summary>
+/// <param name="report">Takes the notes about the device. They never quote the value of a setting that may be a secret.</param>
+internal sealed partial class PowerPluginReader(
+    OriginalLine origin, string type, ForeignSettings settings, Action<NoteKind, string> report)
+{
+    /// <summary>Agents for the management board of one machine: the address selects the machine.</summary>
+    private static readonly string[] Boards =
+    [
+        "fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_imm", "fence_ilo", "fence_ilo2", "fence_ilo3", "fence_ilo4",
+        "fence_ilo5", "fence_ilo_ssh", "fence_ilo3_ssh", "fence_ilo4_ssh", "fence_ilo5_ssh", "fence_ilo_mp", "fence_alom", "fence_amt",
+        "fence_amt_ws", "fence_drac", "fence_drac5", "fence_redfish", "fence_rsa", "fence_rsb",
+    ];
+
+    /// <summary>
+    /// Names that are not passed on: Pacemaker's own, those that the configuration refuses, and its own keys of a device.
+    /// </summary>
+    private static readonly string[] Withheld =
+    [
+        "priority", "provides", "requires", "action", "option", "method", "help", "version", "delay", "password", "passwd",
+        "agent", "secret_file", "secret_files", "off_within", "after", "cuts",
+    ];
+
+    private static readonly char[] ListSeparators = [' ', '\t', ',', ';'];
+    private static readonly char[] MapSeparators = [' ', '\t', ';'];
+
+    /// <summary>stonith-timeout of the cluster, if it is set.</summary>
+    public TimeSpan? ClusterTimeout { get; init; }
+
+    /// <summary>The cluster leaves fenced nodes off.</summary>
+    public bool ClusterStaysOff { get; init; }
+
+    /// <summary>The parameters that the installed agent accepts. Null: unknown.</summary>
+    public IReadOnlySet<string>? AgentParameters { get; init; }
+
+    /// <summary>Whether the address alone selects the machine, so that the agent ignores a plug.</summary>
+    public static bool IgnoresPlug(string agent, IEnumerable<(string Key, string Value)> parameters) =>
+        Boards.Contains(agent) && agent != "fence_drac5"   // in a blade chassis its plug names the module
+        && !parameters.Any(static each => each.Key == "port_as_ip" && each.Value.ToLowerInvariant() is "1" or "yes" or "on" or "true");
+
+    /// <summary>The device. It is only usable if no mistake was reported.</summary>
+    /// <param name="agent">The fence agent for its type.</param>
+    public PowerPlugin Read(string agent)
+    {
+        var plugin = new PowerPlugin(origin, agent)
+        {
+            Targets = TakeTargets(),
+            OffWithin = PowerTimes.TakeOffWithin(agent, settings, ClusterTimeout, report),
+            Delay = PowerTimes.TakeDelay(settings, report),
+            StaysOff = settings.TakeAll(IsPowerOff).Count > 0 || ClusterStaysOff,
+        };
+        var hostArgument = settings.Take("pcmk_host_argument");
+        var password = settings.Take("password", "passwd", "ilo_password");
+        var parameters = StonithPlugins.IsReplaced(type) ? StonithPlugins.TakeParameters(settings, report) : TakeParameters();
+        if (password is not null)
+            parameters.Add(("password", password));
+        plugin = WithPlug(plugin, parameters, hostArgument);
+        CheckValues(plugin);
+        ReportTheRest();
+        return plugin;
+    }
+
+    private static bool IsPassed(string name) =>
+        ParameterName().IsMatch(name) && !name.StartsWith("pcmk_", StringComparison.Ordinal)
+        && !Withheld.Contains(FenceAgents.Normalize(name)) && FenceAgents.FalseOffCase(name) is null;
+
+    private static bool IsPowerOff(ForeignSetting setting) =>
+        setting is { Name: "pcmk_reboot_action" or "action", Value: "off" or "poweroff" };
+
+    private List<(string Node, string? Plug)> TakeTargets()
+    {
+        var targets = new List<(string Node, string? Plug)>();
+        foreach (var pair in settings.Take("pcmk_host_map")?.Split(MapSeparators, StringSplitOptions.RemoveEmptyEntries) ?? [])
+            if (pair.Split([':', '='], 2) is [{ Length: > 0 } node, { Length: > 0 } plug] && !MalformedPlug().IsMatch(plug))
+                targets.Add((node, plug));
+            else
+                report(NoteKind.Mistake, $"pcmk_host_map has the entry {pair}; write NODE:PLUG;NODE:PLUG without blanks in a plug");
+        List<string?> lists = [settings.Take("pcmk_host_list")];
+        if (StonithPlugins.IsReplaced(type) && settings.Take("hostname", "hostlist") is { } own and not "AUTO")
+            lists.Add(own);
+        var listed = lists.SelectMany(static list => list?.Split(ListSeparators, StringSplitOptions.RemoveEmptyEntries) ?? []);
+        targets.AddRange(listed.Select(static node => (node, (string?)null)));
+        settings.TakeAll(each => each is { Name: "pcmk_host_check", Value: "static-list" } && targets.Count > 0);
+        return targets;
+    }
+
+    private List<(string Key, string Value)> TakeParameters()
+    {
+        // Agents read dashes as underscores, but list only one spelling.
+        string Spelled(string name) =>
+            AgentParameters is { } known && !known.Contains(name) && known.Contains(FenceAgents.Normalize(name))
+                ? FenceAgents.Normalize(name)
+                : name;
+
+        var parameters = new List<(string Key, string Value)>();
+        var unknown = new List<string>();
+        foreach (var same in settings.TakeAll(static each => IsPassed(each.Name)).GroupBy(static each => FenceAgents.Normalize(each.Name)))
+        {
+            var name = Spelled(same.First().Name);
+            if (same.Any(each => each.Value != same.First().Value))
+                report(NoteKind.Mistake, $"{name} is set to different values; keep one");
+            // The plug is kept in any case: without it the device would seem to serve every node.
+            if (AgentParameters?.Contains(name) == false && name is not ("plug" or "port" or "uuid" or "domain"))
+                unknown.Add(name);
+            else
+                parameters.Add((name, same.First().Value));
+        }
+        if (unknown.Count > 0)
+            report(NoteKind.Decision,
+                $"not imported, because the {type} of this machine has no such parameter: {string.Join(", ", unknown)}");
+        return parameters;
+    }
+
+    // Pacemaker sets the host argument to the target's plug, unless the device sets it to anything but "dynamic".
+    private PowerPlugin WithPlug(PowerPlugin plugin, List<(string Key, string Value)> parameters, string? hostArgument)
+    {
+        var isNone = string.Equals(hostArgument, "none", StringComparison.OrdinalIgnoreCase);
+        var custom = isNone || hostArgument is "plug" or "port" ? null : hostArgument;
+        if (custom is not null && !IsPassed(custom))
+            report(NoteKind.Mistake, "pcmk_host_argument does not name a parameter that selects a machine; correct it");
+        string[] names = custom is not null ? [custom] : ["plug", "port", plugin.Agent is "fence_xvm" or "fence_virt" ? "domain" : "uuid"];
+        parameters.RemoveAll(each => names.Contains(each.Key) && each.Value.Equals("dynamic", StringComparison.OrdinalIgnoreCase));
+        plugin = plugin with { Parameters = parameters };
+        var isMapped = plugin.Targets.Any(static target => target.Plug is not null);
+        var plugs = parameters.Where(each => names.Contains(each.Key)).Select(static each => each.Value).Distinct().ToList();
+        var isBoard = custom is null
+            && (IgnoresPlug(plugin.Agent, parameters) || (plugin.Agent == "fence_drac5" && !isMapped && plugs.Count == 0));
+        if (isBoard || (isNone && plugs.Count == 0))
+        {
+            if (isMapped)
+                report(NoteKind.Information, "the plugs in pcmk_host_map are not used: the device controls one machine");
+            return plugin;
+        }
+        if (plugs.Count == 0)
+            return plugin with { PlugParameter = custom ?? "plug" };
+        if (plugs.Count > 1 || plugin.Targets.Any(target => target.Plug is not null && target.Plug != plugs[0]))
+            report(NoteKind.Mistake,
+                $"it has the fixed plug {plugs[0]} and another one in pcmk_host_map or a second parameter; keep only the right one");
+        return plugin with { FixedPlug = plugs[0] };
+    }
+
+    private void CheckValues(PowerPlugin plugin)
+    {
+        var plugs = plugin.Targets.Select(static target => (Key: "the host list or map", Value: target.Plug ?? target.Node));
+        foreach (var (key, value) in plugin.Parameters.Concat(plugs))
+            if (value.Any(char.IsControl))
+                report(NoteKind.Mistake, $"{key} has a line break or another control character; delete it");
+            else if (Placeholder.StandsForValue(value, PowerDevices.IsSecret(key, value)))
+                report(NoteKind.Mistake, $"{key} is masked or a placeholder; write the real value into the input. "
+                    + "crm configure show masks each password, cibadmin --query does not");
+    }
+
+    private void ReportTheRest()
+    {
+        foreach (var names in settings.Conflicts)
+            report(NoteKind.Mistake, $"{names} is set to different values; keep one");
+        if (settings.Unused.Count > 0)
+            report(NoteKind.Difference,
+                $"settings that are not imported: {string.Join(", ", settings.Unused.Select(static each => each.Name).Distinct())}");
+    }
+
+    [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9_-]{0,63}\z")]
+    private static partial Regex ParameterName();
+
+    // n1:1,n2:2 has a comma in place of a semicolon; a backslash escapes a separator.
+    [GeneratedRegex(@",[^,:=]*[:=]|\\")]
+    private static partial Regex MalformedPlug();
+}

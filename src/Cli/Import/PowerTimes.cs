@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Membership.Cli.Import;
+
+/// <summary>Turns the timeouts and delays of a fence device into <c>off_within</c> and <c>fencing.delay</c>.</summary>
+internal static partial class PowerTimes
+{
+    private static readonly TimeSpan OffWithinDefault = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan DelayDefault = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan DelayMax = TimeSpan.FromHours(1);
+
+    /// <summary>Pacemaker's default of stonith-timeout.</summary>
+    private static readonly TimeSpan PacemakerTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Waits inside the agent. They stay parameters, and off_within must leave room for them.</summary>
+    private static readonly string[] AgentWaits =
+        ["power_timeout", "power_wait", "login_timeout", "shell_timeout", "timeout", "ipmitool_timeout", "apitimeout"];
+
+    /// <summary>Agents that never power off within the default of off_within.</summary>
+    private static readonly string[] CloudAgents =
+        ["fence_aliyun", "fence_aws", "fence_azure_arm", "fence_gce", "fence_ibm_powervs", "fence_ibm_vpc", "fence_openstack"];
+
+    /// <summary>Takes the timeouts of a device. Null: the default of off_within applies.</summary>
+    /// <param name="clusterTimeout">stonith-timeout of the cluster, if it is set.</param>
+    public static TimeSpan? TakeOffWithin(
+        string agent, ForeignSettings settings, TimeSpan? clusterTimeout, Action<NoteKind, string> report)
+    {
+        var own = Longest(settings.TakeAll(static each => each.Name is "pcmk_off_timeout" or "pcmk_reboot_timeout" or "stonith-timeout"),
+            report);
+        var others = Longest(settings.TakeAll(static each => ActionTimeout().IsMatch(each.Name)), report);
+        var waits = settings.Unused.Where(static each => AgentWaits.Contains(each.Name.Replace('-', '_')) && each.Value.Length > 0)
+            .Take(AgentWaits.Length).Sum(each => Longest([each], report)?.TotalSeconds ?? 0);
+        var fencing = own ?? clusterTimeout ?? (CloudAgents.Contains(agent) ? PacemakerTimeout : null);
+        // A quarter of off_within is reserved for the status call that confirms the result.
+        var needed = Math.Ceiling(Math.Max(
+            OffWithinDefault.TotalSeconds + (waits * 4 / 3), Math.Max(fencing?.TotalSeconds ?? 0, others?.TotalSeconds ?? 0)));
+        if (needed <= OffWithinDefault.TotalSeconds)
+        {
+            report(NoteKind.Difference,
+                "off_within keeps its default of 10s for power-off and status together; raise it if mbr fence test NODE is slow");
+            return null;
+        }
+        if (needed > OffWithinMax.TotalSeconds)
+            report(NoteKind.Decision,
+                $"its timeouts come to {needed}s, and off_within is at most {Text(OffWithinMax)}; check that this is enough");
+        var offWithin = TimeSpan.FromSeconds(Math.Min(needed, OffWithinMax.TotalSeconds));
+        report(NoteKind.Difference,
+            $"its timeouts become off_within: {Text(offWithin)}. In a two-node cluster a failover can wait that long "
+            + "for the survivor's turn (fencing.delay), so lower it to what the device needs");
+        return offWithin;
+    }
+
+    /// <summary>Takes the delays of a device and returns the longest.</summary>
+    public static TimeSpan TakeDelay(ForeignSettings settings, Action<NoteKind, string> report)
+    {
+        // pcmk_delay_base may be a map: n1:5s;n2:0.
+        static IEnumerable<ForeignSetting> Values(ForeignSetting setting) =>
+            setting.Value.Split([';', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries)
+                .Select(part => setting with { Value = part.Split(':')[^1] });
+
+        var pacemaker = settings.TakeAll(static each => each.Name is "pcmk_delay_base" or "pcmk_delay_max").SelectMany(Values);
+        var agent = settings.TakeAll(static each => each.Name == "delay");
+        return (Longest(pacemaker, report) ?? TimeSpan.Zero) + (Longest(agent, report) ?? TimeSpan.Zero);
+    }
+
+    /// <summary>
+    /// The fencing.delay that covers a delay of the old cluster. Null: the default covers it, or the cluster is no pair.
+    /// </summary>
+    public static TimeSpan? FencingDelay(ImportedConfiguration configuration, TimeSpan delay)
+    {
+        if (configuration.Nodes.Count != 2)
+            return null;
+        var off = configuration.Nodes.Max(static node =>
+            node.Fence.Sum(static level => level.Max(static device => (device.OffWithin ?? OffWithinDefault).TotalSeconds)));
+        if (delay <= DelayDefault || delay.TotalSeconds <= off)
+            return null;
+        // The daemon refuses less than off_within plus the time to detect a partition; without a token the profile is lan.
+        var token = configuration.TokenMs ?? 1000;
+        var least = off + ((token + (configuration.ConsensusMs ?? token * 1.2)) / 1000);
+        return least > DelayMax.TotalSeconds
+            ? null
+            : TimeSpan.FromSeconds(Math.Ceiling(Math.Clamp(delay.TotalSeconds, least, DelayMax.TotalSeconds)));
+    }
+
+    /// <summary>The longest of some durations, written as Pacemaker reads them. Null: there is none.</summary>
+    public static TimeSpan? Longest(IEnumerable<ForeignSetting> settings, Action<NoteKind, string> report)
+    {
+        TimeSpan? longest = null;
+        foreach (var setting in settings)
+            if (Seconds(setting.Value.Trim()) is not { } seconds)
+                report(NoteKind.Mistake, $"{setting.Name} is not a duration; write for example 60s");
+            else if (longest is null || seconds > longest.Value.TotalSeconds)
+                longest = TimeSpan.FromSeconds(seconds);
+        return longest;
+    }
+
+    /// <summary>Whole seconds, as the configuration writes them.</summary>
+    public static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds)}s");
+
+    private static double? Seconds(string text)
+    {
+        static double Number(Group group) => group.Success ? double.Parse(group.Value, CultureInfo.InvariantCulture) : 0;
+
+        if (IsoDuration().Match(text) is { Success: true, Groups: var parts })
+            return (Number(parts[1]) * 3600) + (Number(parts[2]) * 60) + Number(parts[3]);
+        if (Duration().Match(text) is not { Success: true } match)
+            return null;
+        return Number(match.Groups[1]) * match.Groups[2].Value.ToLowerInvariant() switch
+        {
+            "us" or "usec" => 1e-6,
+            "ms" or "msec" => 1e-3,
+            "m" or "min" => 60,
+            "h" or "hr" => 3600,
+            _ => 1,
+        };
+    }
+
+    [GeneratedRegex("^pcmk_(on|status|monitor|list)_timeout$")]
+    private static partial Regex ActionTimeout();
+
+    [GeneratedRegex(@"^([0-9]{1,7}(?:\.[0-9]{1,6})?) *(us|usec|ms|msec|s|sec|m|min|h|hr)?$",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Duration();
+
+    [GeneratedRegex("^PT(?=[0-9])(?:([0-9]{1,7})H)?(?:([0-9]{1,7})M)?(?:([0-9]{1,7})S)?$")]
+    private static partial Regex IsoDuration();
+}

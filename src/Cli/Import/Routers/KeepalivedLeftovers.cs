@@ -1,0 +1,16 @@
+namespace Membership.Cli.Import.Routers;
+
+/// <summary>Lists the lines of a keepalived.conf that the import has neither used nor reported.</summary>
+internal static class KeepalivedLeftovers
+{
+    /// <summary>Adds a note for each. The lines inside an unused section go with it.</summary>
+    public static void Report(IEnumerable<KeepalivedLine> lines, List<ImportNote> notes)
+    {
+        foreach (var line in lines.Where(static line => !line.IsReported))
+            if (!line.IsUsed)
+                notes.Add(ImportNote.At(line.Origin, NoteKind.Difference, $"{line.Origin.Text}: not imported; it has no counterpart, "
+                    + "nothing refers to it, or a later line replaces it"));
+            else
+                Report(line.Lines, notes);
+    }
+}

@@ -1,0 +1,228 @@
+using Membership.Cli.Run;
+
+namespace Membership.Cli.Tests;
+
+/// <summary>The import of Pacemaker's configuration never guesses: it uses a setting, lists it as not imported, or stops.</summary>
+public sealed class PacemakerFenceImportTests : IDisposable
+{
+    private const string Named = "name: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2";
+    private const string Pdu = "primitive pdu stonith:fence_apc params ip=10.0.9.8 ";
+    private const string Mapped = Pdu + "pcmk_host_map=\"n1:1;n2:2\" ";
+    private const string Second = "\nprimitive pdu2 stonith:fence_apc params ip=10.0.9.9 pcmk_host_map=\"n1:1;n2:2\"\n";
+    private const string Plug1 = "{ agent: \"fence_apc\", ip: \"10.0.9.8\", plug: \"1\" }";
+    private const string Plug2 = "{ agent: \"fence_apc\", ip: \"10.0.9.8\", plug: \"2\" }";
+    private const string Both1 = "[" + Plug1 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"1\" }]";
+    private const string Both2 = "[" + Plug2 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"2\" }]";
+
+    private readonly Scratch _scratch = new();
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Theory]
+    [InlineData(Pdu + "pcmk_host_map=\"n1=1;n2=2\"", Plug1, Plug2)]
+    [InlineData(Pdu + "pcmk_host_map=\"n1.example.com:1 N2.example.com:2\"", Plug1, Plug2)]
+    [InlineData(Pdu + "pcmk_host_map=\"10.0.0.1:1;10.0.0.2:2\"", Plug1, Plug2)]
+    [InlineData(Mapped + "port=dynamic pcmk_host_list=n1,n2", Plug1, Plug2)]
+    [InlineData("crm configure primitive pdu stonith:fence_apc ip=10.0.9.8\n  params pcmk_host_map=\"n1:1;n2:2\"", Plug1, Plug2)]
+    [InlineData("rsc_template t stonith:fence_apc params ip=10.0.9.8\nprimitive a @t params pcmk_host_map=\"n1:1;n2:2\"", Plug1, Plug2)]
+    [InlineData(Mapped + "\nprimitive gw stonith:fence_heuristics_ping\nfencing_topology n1: gw,pdu n2: gw,pdu", Plug1, Plug2)]
+    [InlineData(Mapped + Second + "fencing_topology pattern:^n[12]$ pdu,pdu2", Both1, Both2)]
+    [InlineData(Mapped + Second + "fencing_topology n1.example.com: pdu,pdu2 N2: pdu,pdu2", Both1, Both2)]
+    [InlineData(Mapped + Second + "node 1: n1 attributes rack=a\nfencing_topology attr:rack=a pdu,pdu2 n2: pdu", Both1, Plug2)]
+    [InlineData(Mapped + "\nprimitive b stonith:fence_ours\nfencing_topology n1: pdu,b n2: pdu", "", Plug2)]
+    [InlineData(Mapped + Second + "clone c pdu2 meta target-role=Stopped", Plug1, Plug2)]
+    [InlineData(Pdu + "plug=1\nprimitive b stonith:fence_apc params ip=10.0.9.8 plug=2\nfencing_topology n1: pdu n2: b", Plug1, Plug2)]
+    [InlineData(
+        "primitive a stonith:fence_virsh params port=n1\nprimitive b stonith:fence_virsh params port=n2\nlocation l a -inf: n1",
+        "{ agent: \"fence_virsh\", port: \"n1\" }", "{ agent: \"fence_virsh\", port: \"n2\" }")]
+    [InlineData(
+        "primitive a stonith:fence_virsh params pcmk_host_list=\"n1.example.com\"", "{ agent: \"fence_virsh\", plug: \"n1.example.com\" }",
+            "")]
+    [InlineData(
+        "primitive a stonith:fence_ipmilan params pcmk_host_argument=ip pcmk_host_map=\"n1:10.0.9.1;n2:10.0.9.2\"",
+        "{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\" }", "{ agent: \"fence_ipmilan\", ip: \"10.0.9.2\" }")]
+    [InlineData("""
+        <cib><configuration><resources>
+          <template id="t" class="stonith" type="fence_apc"><instance_attributes id="i"><nvpair id="p" name="ip" value="10.0.9.8"/></instance_attributes></template>
+          <clone id="c"><primitive id="pdu" template="t">
+            <instance_attributes id="m"><nvpair id="q" name="pcmk_host_map" value="n1:1;n2:2"/></instance_attributes></primitive></clone>
+          <primitive id="pdu2" class="stonith" type="fence_apc">
+            <instance_attributes id-ref="m"/><instance_attributes id="j"><nvpair id="r" name="ip" value="10.0.9.9"/></instance_attributes></primitive>
+        </resources><fencing-topology><fencing-level id="l" target-pattern="n.*" index="1" devices="pdu,pdu2"/></fencing-topology></configuration></cib>
+        """, Both1, Both2)]
+    public async Task Each_node_gets_exactly_the_devices_that_fence_it(string pacemaker, string first, string second)
+    {
+        var run = await ImportAsync(pacemaker);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Equal([first, second], Devices(run));
+        Assert.Equal(first.Length == 0, run.Error.Contains("decide: node n1: has no fence device", StringComparison.Ordinal));
+        Assert.Equal(second.Length == 0, run.Error.Contains("decide: node n2: has no fence device", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(Pdu + "port=3", "no pcmk_host_list says which machine it belongs to")]
+    [InlineData(Pdu + "port=vm-a\nlocation l pdu rule -inf: #uname eq n2", "a location constraint keeps it off n2")]
+    [InlineData(Pdu + "port=n1\nlocation l pdu -inf: n2", "add pcmk_host_list=NODE")]
+    [InlineData(Pdu + "port=n1\nfencing_topology n2: pdu", "add pcmk_host_list=NODE")]
+    [InlineData(Pdu + "port=n1 pcmk_host_list=n2", "the name of another node")]
+    [InlineData(Pdu + "port=3 pcmk_host_list=\"n1 n2\"", "always switches the same machine, but is listed for n1 and n2")]
+    [InlineData(Pdu + "port=3 pcmk_host_map=n1:4", "it has the fixed plug 3")]
+    [InlineData(Pdu + "pcmk_host_argument=none", "no pcmk_host_list says")]
+    [InlineData(Pdu + "pcmk_host_map=\"n1:1,2;n2:2\"", "n1 and n2 have the same address and plug")]
+    [InlineData(Pdu + "pcmk_host_map=n1:1,n2:2", "write NODE:PLUG;NODE:PLUG")]
+    [InlineData(Pdu + "pcmk_host_map=\"n1.a.org:1;n1.b.org:1\"", "both n1.a.org and n1.b.org could mean the node n1")]
+    [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_map=\"n1:1;n2:2\"", "always switches the same machine")]
+    [InlineData(
+        "primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_list=n1\nprimitive b stonith:fence_ilo4 params ipaddr=10.0.9.1 "
+            + "pcmk_host_list=n2",
+        "n1 and n2 have the same address and plug")]
+    [InlineData(Mapped + Second + "fencing_topology node-1: pdu,pdu2", "one of its devices alone would count as power-off")]
+    [InlineData(Mapped + "\nfencing_topology n1: pdu,gone", "a device that is not in the file")]
+    [InlineData(Mapped + "\nfencing_topology pattern:( pdu", "its pattern cannot be evaluated")]
+    [InlineData(Mapped + "\n" + Mapped, "another device has the same id")]
+    [InlineData(Mapped + "ip=10.0.9.9", "ip is set to different values")]
+    [InlineData(Mapped + "params rule #uname eq n1 ip=10.0.9.9", "its settings have a rule")]
+    [InlineData(Mapped + "login=\"ha password=geheim", "a quote is never closed")]
+    [InlineData(Mapped + "password=very geheim", "a word that is not NAME=VALUE")]
+    [InlineData(Mapped + "password=\"******\"", "password is masked or a placeholder")]
+    [InlineData(Mapped + "passwd=lrm://", "password is masked or a placeholder")]
+    [InlineData(Mapped + "community=XXXXXX", "community is masked or a placeholder")]
+    [InlineData(Mapped + "username=\"{{ user }}\"", "username is masked or a placeholder")]
+    [InlineData(Mapped + "pcmk_off_timeout=soon", "pcmk_off_timeout is not a duration")]
+    [InlineData("primitive a stonith:external/ipmi params hostname=n1 ipaddr=10.0.9.1 passwd=/etc/pw passwd_method=file",
+        "with passwd_method")]
+    [InlineData("Cluster Name: web\nStonith Devices:\n Resource: pdu (class=stonith type=fence_apc)", "pcs cluster cib")]
+    [InlineData("pcs stonith create pdu fence_apc password=geheim", "pcs cluster cib")]
+    [InlineData("<pacemaker-result/>", "is not the root of a CIB")]
+    public async Task An_input_that_would_need_a_guess_is_refused(string pacemaker, string problem)
+    {
+        var run = await ImportAsync(pacemaker);
+
+        Assert.Equal(65, run.ExitCode);
+        Assert.Contains(problem, run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("geheim", run.Error, StringComparison.Ordinal);
+        Assert.Empty(run.Output);
+    }
+
+    [Theory]
+    [InlineData("pcmk_reboot_timeout=480 power_timeout=240", "power_timeout: \"240\", plug: \"1\", off_within: 480s }")]
+    [InlineData("power_timeout=240", "off_within: 330s }")]
+    [InlineData("pcmk_off_timeout=2min\nproperty stonith-timeout=300", "off_within: 120s }")]
+    [InlineData("pcmk_status_timeout=PT1M30S", "off_within: 90s }")]
+    [InlineData("\nproperty stonith-timeout=900s stonith-action=off", "off_within: 600s, after: off }")]
+    [InlineData("pcmk_delay_base=\"n1:30s;n2:0\"", "fencing: { delay: 30s }")]
+    [InlineData("delay=61 pcmk_off_timeout=60", "fencing: { delay: 63s }")]
+    [InlineData("\nproperty priority-fencing-delay=45", "fencing: { delay: 45s }")]
+    public async Task Timeouts_and_delays_are_carried_over(string settings, string expected)
+    {
+        var run = await ImportAsync(Mapped + settings);
+
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Contains(expected, run.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""
+        node 1: n1 attributes standby=on
+        node 3: n3
+        primitive pdu stonith:fence_apc params ip=10.0.9.8 pcmk_host_map="n1:1;n2:2;n3:3" pcmk_reboot_retries=4 method=cycle op monitor interval=60
+        primitive db ocf:heartbeat:pgsql params password=geheim
+        group site db
+        colocation together inf: site pdu
+        rsc_defaults resource-stickiness=100
+        property no-quorum-policy=ignore
+        """)]
+    [InlineData("""
+        <cib><configuration>
+          <crm_config><cluster_property_set id="o"><nvpair id="q" name="no-quorum-policy" value="ignore"/></cluster_property_set></crm_config>
+          <nodes><node id="1" uname="n1"><instance_attributes id="a"><nvpair id="s" name="standby" value="on"/></instance_attributes></node><node id="3" uname="n3"/></nodes>
+          <resources>
+            <primitive id="pdu" class="stonith" type="fence_apc"><instance_attributes id="p">
+              <nvpair id="p1" name="ip" value="10.0.9.8"/><nvpair id="p2" name="pcmk_host_map" value="n1:1;n2:2;n3:3"/>
+              <nvpair id="p3" name="pcmk_reboot_retries" value="4"/><nvpair id="p4" name="method" value="cycle"/>
+            </instance_attributes><operations><op id="m" name="monitor" interval="60"/></operations></primitive>
+            <group id="site"><primitive id="db" class="ocf" provider="heartbeat" type="pgsql">
+              <instance_attributes id="d"><nvpair id="d1" name="password" value="geheim"/></instance_attributes></primitive></group>
+          </resources>
+          <constraints><rsc_colocation id="together" rsc="site" with-rsc="pdu" score="INFINITY"/></constraints>
+          <rsc_defaults><meta_attributes id="r"><nvpair id="r1" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>
+        </configuration><status/></cib>
+        """)]
+    public async Task Everything_that_is_not_imported_is_listed(string pacemaker)
+    {
+        string[] expected =
+        [
+            "primitive db (ocf:heartbeat:pgsql)", "group site", "colocation together", "rsc_defaults resource-stickiness",
+                "property no-quorum-policy",
+            "node n3: not imported", "not imported for n3", "its attributes are not imported: standby",
+                "pcmk_reboot_retries, method, op monitor",
+        ];
+
+        var run = await ImportAsync(pacemaker);
+
+        Assert.Equal([Plug1, Plug2], Devices(run));
+        Assert.All(expected, part => Assert.Contains(part, run.Error, StringComparison.Ordinal));
+        Assert.All(expected, part => Assert.Contains(part, run.Output, StringComparison.Ordinal));
+        Assert.DoesNotContain("geheim", run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Nodes_without_names_are_matched_by_id_and_not_by_their_generated_names()
+    {
+        const string Nameless = "nodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nnodeid: 2\nring0_addr: 10.0.0.2";
+
+        var run = await ImportAsync($"node 1: n2\nnode 2: n1\n{Mapped}", Nameless);
+
+        Assert.Equal([Plug2, Plug1], Devices(run));
+    }
+
+    [Fact]
+    public async Task Every_secret_goes_into_a_file_and_the_daemon_accepts_the_result()
+    {
+        const string Snmp = "primitive pdu stonith:fence_apc_snmp params ip=10.0.9.8 community=geheim snmp_priv_passwd=geheim2 "
+            + "pcmk_host_map=\"n1:1;n2:2\" pcmk_off_timeout=60 delay=61 action=off";
+
+        var run = await ImportAsync(Snmp, Named, "--out", _scratch.Folder);
+        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System };
+        var check = await MbrRun.With(setup, "config", "check", _scratch["membership.yaml"]);
+
+        Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);
+        var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
+        Assert.Contains("secret_files: { community: \"fence-1.secret\", snmp_priv_passwd: \"fence-2.secret\" }", text,
+            StringComparison.Ordinal);
+        Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
+        Assert.Equal(("geheim\n", NewFile.Secret),
+            (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
+    }
+
+    [Fact]
+    public void A_parameter_that_the_installed_agent_lacks_is_listed_and_not_passed_on()
+    {
+        var notes = new List<Import.ImportNote>();
+        var file = Import.Corosync.PacemakerFile.Read("crm", Mapped + "rechecks=5 inet4-only=1", notes);
+        var cluster = new Import.ImportedConfiguration { Cluster = "c", Source = "", OldKey = "", Quorum = [], Nodes = [new(1, "n1", [], 1)] };
+        var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
+
+        var imported = Import.Corosync.PacemakerPower.AddTo(cluster, file, notes, agents);
+
+        Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].Fence[0][0].Parameters);
+        Assert.Contains(notes, static note => note.Text.EndsWith("has no such parameter: rechecks", StringComparison.Ordinal));
+    }
+
+    private async Task<MbrRun> ImportAsync(string pacemaker, string nodes = Named, params string[] more)
+    {
+        await File.WriteAllTextAsync(_scratch["corosync.conf"],
+            $"totem {{\ncluster_name: web\n}}\nnodelist {{\nnode {{\n{nodes}\n}}\n}}\n");
+        await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
+        var setup = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
+        return await MbrRun.With(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
+    }
+
+    // The levels of each node, without the outer brackets.
+    private static List<string> Devices(MbrRun run) =>
+    [
+        .. run.Output.Split('\n').Where(static line => line.StartsWith("  - { name:", StringComparison.Ordinal))
+            .Select(static line => line.Split("fence: [") is [_, var levels] ? levels[..^"] }".Length] : ""),
+    ];
+}
