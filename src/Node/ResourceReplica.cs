@@ -59,7 +59,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
     /// <summary>Changes the table as an operator says; returns the operation's number, or 0: too many are under way.</summary>
     public ulong Submit(Operation operation)
     {
-        var number = Submit(Failover.Named(operation).ToBytes());
+        var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
         if (number > 0) Failover.OnWord(number);
         return number;
     }
@@ -70,8 +70,6 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
         Replication.Withdraw(number);
         Failover.OnWithdrawn(number);
     }
-
-    private ulong Submit(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this);
 
     public override void Persist(TableRecord record) => Wiring.PersistTables(record);
 
@@ -91,7 +89,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
 
     void IFailoverEffects.KeeperKnown() => Wiring.Observer.KeeperKnown();
 
-    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) => Submit(operation);
+    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this, reportsDone: false);
 
     void IFailoverEffects.OperationDone(ulong number) => Wiring.Observer.OperationDone(number);
 

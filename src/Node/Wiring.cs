@@ -147,11 +147,21 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     {
         while (_control.TryPeek(out var next))
         {
-            var status = totem.Submit(next.Payload, next.Level, next.Service, next.WhoWaits).Status;
+            var status = (IsEssential(next.Service, next.Payload)
+                ? totem.SubmitEssential(next.Payload, next.Level, next.Service, next.WhoWaits)
+                : totem.Submit(next.Payload, next.Level, next.Service, next.WhoWaits)).Status;
             if (status == SubmitStatus.QueueFull) return;
             _control.Dequeue(); // a node that leaves has nothing more to say
         }
     }
+
+    /// <summary>The messages of quorum and the reports that begin a view grow with the configuration, and must pass a small ring.message_max.</summary>
+    /// <remarks>
+    /// An older member discards them above that limit and then waits, which is safe. Operations and pieces of tables keep the limit,
+    /// because a member that missed one would continue with a different table.
+    /// </remarks>
+    private static bool IsEssential(byte service, byte[] payload) =>
+        service == ServiceId.Quorum && (payload[0] < ReplicationOptions.ResourceKinds || ReplicationNode.IsReport(payload));
 
     private void TellReplicas(QuorumState verdict)
     {

@@ -28,7 +28,7 @@ public sealed partial class ReplicationNode
     private Place _heard;   // the last one in a primary view, before that began to break up
 
     /// <summary>An operation of this node that is not known to be in the tables.</summary>
-    private readonly record struct Operation(ulong Number, byte Table, byte[] Payload, uint Rules);
+    private readonly record struct Operation(ulong Number, byte Table, byte[] Payload, uint Rules, bool ReportsDone);
 
     /// <param name="options">Settings.</param>
     /// <param name="boot">Short boot id of this start.</param>
@@ -67,14 +67,19 @@ public sealed partial class ReplicationNode
     /// <summary>When <see cref="OnTick"/> is next due.</summary>
     public Instant NextDeadline => _hasSaidClear || !IsInPrimaryView || (_hasSaidParted && !AreOthersAccountedFor) ? Instant.Never : _clearAt;
 
+    /// <summary>True if a message of resources or locks is a member's report at the beginning of a view.</summary>
+    public static bool IsReport(ReadOnlySpan<byte> message) =>
+        (MessageKind)(message[0] % ReplicationOptions.ResourceKinds) is MessageKind.Report or MessageKind.Numbered;
+
     /// <summary>The node begins: it may have held something until now.</summary>
     public void Start(Instant now) => _started = now;
 
     /// <summary>Changes a table at one place of the order at all members. Returns the operation's number; kept and sent again until it is in the tables. 0: too many are under way.</summary>
-    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, WhoWaits whoWaits = WhoWaits.Anybody)
+    /// <remarks>Without <paramref name="reportsDone"/> no <see cref="IReplicationEffects.OperationDone"/> follows, so nothing piles up behind a disk that hangs.</remarks>
+    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, WhoWaits whoWaits = WhoWaits.Anybody, bool reportsDone = true)
     {
         if (_own.Count >= _options.OperationsMax) return 0;
-        var own = new Operation(++_lastNumber, (byte)table, operation.ToArray(), _rules);
+        var own = new Operation(++_lastNumber, (byte)table, operation.ToArray(), _rules, reportsDone);
         _own.Enqueue(own);
         if (IsInPrimaryView && !_isInTransition) Send(own, whoWaits, effects);
         else ReportOnce(effects);
@@ -277,7 +282,7 @@ public sealed partial class ReplicationNode
         while (_own.TryPeek(out var own) && own.Number <= last.Number)
         {
             _own.Dequeue();
-            _done.Enqueue((own.Number, Place));
+            if (own.ReportsDone) _done.Enqueue((own.Number, Place));
         }
     }
 

@@ -7,7 +7,8 @@ public sealed partial class TotemNode
 {
     private MessageReassembly[] _reassembly;
 
-    private MessageReassembly NewReassembly() => new(_options.MessageBytesMax + TotemOptions.HeaderBytesMax);
+    private MessageReassembly NewReassembly() =>
+        new(Math.Max(_options.MessageBytesMax, TotemOptions.EssentialBytesMax) + TotemOptions.HeaderBytesMax);
 
     private void OnData(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {

@@ -144,10 +144,17 @@ public sealed partial class TotemNode
     public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) => Submit([], payload, level, service, whoWaits);
 
     /// <summary>The same for a message that a layer above wrote a header of at most <see cref="TotemOptions.HeaderBytesMax"/> for.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody)
+    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) =>
+        Submit(header, payload, level, service, whoWaits, _options.MessageBytesMax);
+
+    /// <summary>Submits a message that the cluster cannot form without. Its limit is <see cref="TotemOptions.EssentialBytesMax"/>.</summary>
+    public SubmitResult SubmitEssential(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits) =>
+        Submit([], payload, level, service, whoWaits, TotemOptions.EssentialBytesMax);
+
+    private SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits, int bytesMax)
     {
         if (!IsRunning || _isLeaving) return new SubmitResult(SubmitStatus.NotRunning, 0);
-        if (payload.Length > _options.MessageBytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
+        if (payload.Length > bytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
         if (!_queue.TryAdd(_counter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
         _counter++;
         if (whoWaits != WhoWaits.Nobody) _lastAwaited = _counter;

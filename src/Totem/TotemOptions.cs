@@ -29,6 +29,9 @@ public sealed record TotemOptions
     /// <summary>Bytes that a layer above may put before a message, beyond <see cref="MessageBytesMax"/>.</summary>
     public const int HeaderBytesMax = 64;
 
+    /// <summary>Limit of the messages in which members exchange their state, whatever <see cref="MessageBytesMax"/> is.</summary>
+    public const int EssentialBytesMax = 16 * 1024 * 1024;
+
     /// <summary>Largest message in bytes.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
