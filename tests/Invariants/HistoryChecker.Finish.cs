@@ -235,7 +235,7 @@ public sealed partial class HistoryChecker
     {
         foreach (var sender in Healthy)
         {
-            foreach (var message in sender.Messages)
+            foreach (var message in sender.Messages.Values)
             {
                 if (message is not { IsSent: true, IsFailed: false }) continue;
                 if (!message.DeliveredBy.Contains(sender.Index))

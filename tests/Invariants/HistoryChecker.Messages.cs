@@ -180,7 +180,7 @@ public sealed partial class HistoryChecker
         if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.Index)) return;
         for (var missing = last + 1; missing < message.Counter; missing++)
         {
-            if (sender.Messages[(int)missing] is { IsSent: true, IsFailed: false } hole)
+            if (sender.Messages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
             {
                 Broken("I20", $"{node} delivered {message} without {hole} of the same sender before it", Who(message), Who(hole));
                 return;

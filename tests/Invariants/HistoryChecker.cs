@@ -164,12 +164,10 @@ public sealed partial class HistoryChecker(HistoryOptions options)
 
     private MessageRecord Message(IncarnationRecord sender, ulong counter)
     {
-        var place = checked((int)counter);
-        while (sender.Messages.Count <= place) sender.Messages.Add(null);
-        if (sender.Messages[place] is { } known) return known;
+        if (sender.Messages.TryGetValue(counter, out var known)) return known;
         var fresh = new MessageRecord(_graph.Count, sender, counter);
         _graph.Add(fresh);
-        sender.Messages[place] = fresh;
+        sender.Messages.Add(counter, fresh);
         return fresh;
     }
 

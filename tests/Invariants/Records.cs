@@ -192,8 +192,8 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
 
     public List<HistoryEvent> Events { get; } = [];
 
-    /// <summary>By counter, from 1.</summary>
-    public List<MessageRecord?> Messages { get; } = [];
+    /// <summary>By counter.</summary>
+    public Dictionary<ulong, MessageRecord> Messages { get; } = [];
 
     public List<Epoch> Epochs { get; } = [];
 

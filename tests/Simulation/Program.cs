@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Links;
+using Membership.Simulation.Soak;
 using Membership.Virtual;
 
 namespace Membership.Simulation;
@@ -7,7 +8,7 @@ namespace Membership.Simulation;
 /// <summary>Campaigns, single seeds, shrinking and the table of ring sizes from a shell.</summary>
 internal static class CommandLine
 {
-    private static readonly string[] WithValue = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink"];
+    private static readonly string[] WithValue = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget", "trace-from"];
     private static readonly string[] Alone = ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing"];
 
     private const string Help = """
@@ -18,6 +19,9 @@ internal static class CommandLine
         --contention, --no-contention                                            with each of these: programs contend for many locks in all runs, or in none
         --owners, --no-owners                                                    the same: keepers and programs are slow, freeze and die, and some resources must never run twice
         --fencing, --no-fencing                                                  the same, of runs with owners: devices switch machines off and on, and watchdogs reset them
+        --soak TIME [--seeds N] [--first S] [--base B] [--budget MILLIONS]       runs of TIME (30m, 6h, 7d) with lasting faults and settings from their whole range;
+                                                                                 nodes, links and timing are reduced until a run fits its budget of events
+        --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             one such run
         --table                                                                  rotation and view change of rings of 2 to 32 nodes
         """;
 
@@ -35,6 +39,7 @@ internal static class CommandLine
             Console.WriteLine(ReferenceCase.Measure());
             return 0;
         }
+        if (options.Has("soak")) return SoakCommand.Run(options, options.Has("seed") ? [options.Number("seed", 0)] : Seeds(options, options.Number("seeds", 1)));
         var shape = new Shape(options.Count("nodes", 5, min: 1, NodeTable.Max), Wants(options, "contention"), Wants(options, "owners"), Wants(options, "fencing"));
         if (options.Has("shrink")) return Shrink(options.Number("shrink", 0), shape);
         return options.Has("seed") ? One(options, shape) : Many(options, shape);

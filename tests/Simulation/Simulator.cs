@@ -87,22 +87,9 @@ public static class Simulator
         {
             isVoid = true;
         }
-        catch (InvariantBrokenException broken)
-        {
-            violations.Add(new Violation(broken.Id, $"a node stopped: {broken.Message}", FirstFrames(broken)));
-        }
-        catch (PromiseBrokenException broken)
-        {
-            violations.Add(new Violation(broken.Id, broken.Message, []));
-        }
-        catch (LivelockException stuck)
-        {
-            violations.Add(new Violation("livelock", stuck.Message, FirstFrames(stuck)));
-        }
         catch (Exception thrown)
         {
-            // A node must not throw whatever the network brings: the run is the place to say so, with its seed.
-            violations.Add(new Violation("exception", thrown.Message, [thrown.GetType().Name, .. FirstFrames(thrown)]));
+            violations.Add(ViolationOf(thrown));
         }
         violations.AddRange(world.History.Violations);
         var verdict = violations.Count > 0 ? Verdict.Failed
@@ -113,6 +100,15 @@ public static class Simulator
             [world.Network.Lost, world.Network.Duplicated, world.Network.HeldBack, world.Network.Corrupted, world.Network.Replayed], convergence,
             world.GroupTally, world.PowerTally);
     }
+
+    /// <summary>A node must not throw whatever the network brings: the run is the place to say so, with its seed.</summary>
+    internal static Violation ViolationOf(Exception thrown) => thrown switch
+    {
+        InvariantBrokenException broken => new Violation(broken.Id, $"a node stopped: {broken.Message}", FirstFrames(broken)),
+        PromiseBrokenException broken => new Violation(broken.Id, broken.Message, []),
+        LivelockException => new Violation("livelock", thrown.Message, FirstFrames(thrown)),
+        _ => new Violation("exception", thrown.Message, [thrown.GetType().Name, .. FirstFrames(thrown)]),
+    };
 
     private static string[] FirstFrames(Exception thrown) =>
         [.. (thrown.StackTrace ?? "").Split('\n').Take(FramesShown).Select(line => line.Split(" in ")[0].Trim())];

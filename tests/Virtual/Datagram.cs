@@ -46,7 +46,7 @@ public sealed class DatagramPool
     internal Datagram Rent(int from, byte link, ReadOnlySpan<byte> bytes)
     {
         var pool = bytes.Length <= SmallBytes ? _small : _large;
-        if (!pool.TryPop(out var datagram)) datagram = new Datagram(bytes.Length <= SmallBytes ? SmallBytes : Math.Max(LargeBytes, bytes.Length));
+        if (!pool.TryPop(out var datagram) || datagram.Buffer.Length < bytes.Length) datagram = new Datagram(bytes.Length <= SmallBytes ? SmallBytes : Math.Max(LargeBytes, bytes.Length));
         datagram.Begin(this, from, link, bytes.Length);
         bytes.CopyTo(datagram.Buffer);
         return datagram;

@@ -82,6 +82,9 @@ public sealed partial class Host
         LeaveAfterAll(Generation);
     }
 
+    /// <summary>These probes fail on this host from now on, and no others.</summary>
+    public void FailProbes(IReadOnlyList<string> failed) => TellNode(Generation, node => node.OnProbes(Local, failed, this));
+
     /// <summary>Its keeper is frozen for a while.</summary>
     public void FreezeKeeper(long duration) => Keeper.Freeze(duration);
 
@@ -227,6 +230,7 @@ public sealed partial class Host
         _eraSeen = state.Place.Era;
         NoteNeed(state);
         NoteAwaited(state);
+        _world.ResourcesChanged?.Invoke(this, state);
         if (_world.TraceSink is null) return;
         var resources = state.Resources.Select(resource => $"{resource.Spec.Name}={resource.State}@{resource.Owner}");
         _world.Trace(this, $"resources {(state.IsPrimary ? state.IsClear ? "clear" : "not clear" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");

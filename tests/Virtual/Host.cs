@@ -93,7 +93,13 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public bool IsLeaving => IsRunning && _isLeaving;
 
     /// <summary>What its clock shows.</summary>
-    public Instant Local => new(ClockOffset + _world.Now + (_world.Now * ClockDriftPpm / 1_000_000));
+    public Instant Local => new(ClockOffset + _world.Now + DriftAt(_world.Now));
+
+    /// <summary>The history has begun a new segment, which numbers incarnations differently.</summary>
+    internal void Renumber()
+    {
+        if (Incarnation >= 0) Incarnation = _world.History.IndexOf(new ViewMember(Id, Boot.Short));
+    }
 
     /// <summary>What is on the disk now: ring sequences and the record of quorum.</summary>
     public DiskImage TakeImage() => new(Disk.Image(), _quorumOnDisk) { Tables = TablesOnDisk };
@@ -370,9 +376,12 @@ public sealed partial class Host : INodeEffects, INodeObserver
         var elapsed = local.Nanoseconds - ClockOffset;
         if (ClockDriftPpm == 0) return elapsed;
         var at = elapsed is > -PlainMax and < PlainMax ? elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm) : (long)((Int128)elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm));
-        while (at + (at * ClockDriftPpm / 1_000_000) < elapsed) at++;
+        while (at + DriftAt(at) < elapsed) at++;
         return at;
     }
+
+    /// <summary>In two parts, because nanoseconds times parts per million overflow after a day.</summary>
+    private long DriftAt(long time) => (time / 1_000_000 * ClockDriftPpm) + (time % 1_000_000 * ClockDriftPpm / 1_000_000);
 
     /// <summary>Below this, some hours, 64 bits are enough, and much faster.</summary>
     private const long PlainMax = long.MaxValue / 1_000_000;

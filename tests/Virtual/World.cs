@@ -18,6 +18,9 @@ public sealed record WorldOptions
 
     public LinkPolicy Policy { get; init; } = LinkPolicy.Passive;
 
+    /// <summary>Priority of each link; empty: all are equal.</summary>
+    public IReadOnlyList<int> LinkPriorities { get; init; } = [];
+
     public TimeSpan Token { get; init; } = TimeSpan.FromMilliseconds(1000);
 
     public TimeSpan Consensus { get; init; } = TimeSpan.FromMilliseconds(1200);
@@ -42,6 +45,9 @@ public sealed record WorldOptions
 
     /// <summary>Bytes that one member may send in one visit of the token.</summary>
     public int VisitBytes { get; init; } = 192 * 1024;
+
+    /// <summary>Largest message, in bytes.</summary>
+    public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>Bytes that may wait for the token.</summary>
     public int QueueBytesMax { get; init; } = 32 * 1024 * 1024;
@@ -81,6 +87,9 @@ public delegate void DeliveryListener(Host host, in Delivery delivery);
 /// <summary>A whole cluster in virtual time on one thread: hosts, network and the history they write. Everything follows from the seed.</summary>
 public sealed partial class World
 {
+    /// <summary>Proposed rings that outlive a segment of the history: one of them may be about to recover.</summary>
+    private const int ProposalsKept = 256;
+
     private static readonly byte[] ClusterSecret = [.. Enumerable.Range(1, 32).Select(value => (byte)value)];
     private static readonly byte[] ForeignSecret = [.. Enumerable.Range(101, 32).Select(value => (byte)value)];
 
@@ -125,7 +134,17 @@ public sealed partial class World
     /// <summary>From here on the words of operators are looked for in every table (I43).</summary>
     public void KeepWords() => Words = new OperatorWords(this);
 
-    public HistoryChecker History { get; } = new();
+    public HistoryChecker History { get; private set; } = new();
+
+    /// <summary>Checks the history so far and drops it, so that a run of days needs bounded memory. False: the cluster is too busy now.</summary>
+    public bool TryEndHistorySegment()
+    {
+        if (!History.CanEndSegment) return false;
+        History = History.EndSegment();
+        foreach (var host in Hosts) host.Renumber();
+        foreach (var ring in _proposed.Keys.OrderBy(static ring => ring.Sequence).SkipLast(ProposalsKept).ToList()) _proposed.Remove(ring);
+        return true;
+    }
 
     /// <summary>Nanoseconds since the run began.</summary>
     public long Now { get; private set; }
@@ -158,6 +177,9 @@ public sealed partial class World
 
     /// <summary>Called for each message its own node gave up.</summary>
     public Action<Host, ulong>? MessageFailed { get; set; }
+
+    /// <summary>Called whenever a node reports the state of the resources.</summary>
+    public Action<Host, FailoverState>? ResourcesChanged { get; set; }
 
     /// <summary>Called for each view.</summary>
     public Action<Host, View>? ViewInstalled { get; set; }
@@ -269,15 +291,16 @@ public sealed partial class World
         Self = id,
         LinkCount = _options.Links,
         Policy = _options.Policy,
+        Priorities = _options.LinkPriorities,
         LinkDown = linkDown,
         Keys = keys,
         DatagramBytesMax = _options.DatagramBytesMax,
     };
 
-    /// <summary>Of a profile whose consensus is 1.2 x token, as all have it that are drawn.</summary>
+    /// <summary>With the timing of the run; after a reload with a profile whose consensus is 1.2 x token.</summary>
     internal TotemOptions TotemOptions(NodeId id, NodeTable nodes, QuorumOptions rules)
     {
-        var token = rules.Lease / 2.2;
+        var token = rules.Lease == _options.Token + _options.Consensus ? _options.Token : rules.Lease / 2.2;
         return new TotemOptions
         {
             Nodes = nodes,
@@ -286,6 +309,7 @@ public sealed partial class World
             WindowFrames = _options.WindowFrames,
             WindowBytes = _options.WindowBytes,
             VisitBytes = _options.VisitBytes,
+            MessageBytesMax = _options.MessageBytesMax,
             QueueBytesMax = _options.QueueBytesMax,
             Votes = _options.Votes.Count == 0 ? [] : [.. nodes.Nodes(nodes.All).Select(node => _options.Votes[Nodes.Position(node)])],
         }.WithProfile(token, rules.Lease - token, rules.LinkDown);

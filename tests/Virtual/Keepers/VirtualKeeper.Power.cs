@@ -119,12 +119,17 @@ internal sealed partial class VirtualKeeper
     private bool Sticks(Start start)
     {
         if (start.IsStuck || world.IsPowerCalm || !start.Spec.FencesOnStopFailure || world.Power is not { } power || !random.Chance(power.Sticks)) return start.IsStuck;
+        Stick(start);
+        world.At(world.Now + Draw(StuckMin, StuckMax), () => Free(start));
+        return true;
+    }
+
+    private void Stick(Start start)
+    {
         start.IsStuck = true;
         TimesStuck++;
         world.Trace(host, $"cannot stop {start.Spec.Name} ({start.Hold:x})");
         Do(Habits!.StopMax, () => TellStuck(start));   // not null: who has no habits stops everything at once
-        world.At(world.Now + Draw(StuckMin, StuckMax), () => Free(start));
-        return true;
     }
 
     private void TellStuck(Start start)

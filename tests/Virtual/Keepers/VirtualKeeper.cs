@@ -9,10 +9,13 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     private const long CommandDelay = 300_000;
     private const long StepDelay = 4_000_000;
 
+    /// <summary>Ended starts that <see cref="Said"/> remembers.</summary>
+    private const int SaidMax = 1024;
+
     private readonly SortedDictionary<(string Name, ulong Hold), Start> _starts = new(Comparer<(string Name, ulong Hold)>.Create(static (left, right) =>
         string.CompareOrdinal(left.Name, right.Name) is var order and not 0 ? order : left.Hold.CompareTo(right.Hold)));
 
-    private readonly Dictionary<ulong, Operation.Ended> _said = [];
+    private readonly SortedDictionary<ulong, Operation.Ended> _said = [];
     private readonly SortedDictionary<string, Operation.Ended> _ended = new(StringComparer.Ordinal);   // how the last start of each name ended
     private long _leaseEnd;
     private bool _isLeaseWatched;
@@ -249,7 +252,8 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         Programs.Begin(new Programs.Program(next.Spec, next.Hold, next.Rules));
         Started++;
         world.Trace(host, $"starts {next.Spec.Name} ({next.Hold:x})");
-        AwaitStart(next);
+        if (!FailsToStart(next)) AwaitStart(next);
+        FailLater(next);
     }
 
     private void AwaitStart(Start start) => Do(Habits is { } habits ? Draw(StepDelay, habits.StartMax) : StepDelay, () =>
@@ -272,7 +276,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     private void Stop(Start start)
     {
         start.IsStopping = true;
-        if (Sticks(start)) return;
+        if (NeverStops(start) || Sticks(start)) return;
         var takes = Draw(StepDelay, Habits!.StopMax);   // not null: without habits each stop ends at once
         world.Trace(host, $"stops {start.Spec.Name} ({start.Hold:x}), which takes {takes / 1_000_000} ms");
         world.At(world.Now + takes, () => Programs.End(start.Hold));
@@ -302,6 +306,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
 
     private void Tell(Operation.Ended ended)
     {
+        if (_said.Count >= SaidMax) _said.Remove(_said.Keys.First());
         _ended[ended.Name] = _said[ended.StartNumber] = ended;
         host.TellNode(host.Generation, node => node.OnResourceEnded(host.Local, ended, host));
     }

@@ -1,0 +1,114 @@
+using Membership.Totem;
+
+namespace Membership.Invariants;
+
+/// <summary>Cuts a history of days into segments, so that each can be checked as a whole and then dropped.</summary>
+public sealed partial class HistoryChecker
+{
+    /// <summary>Events, messages and views that this segment holds.</summary>
+    public int Size => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
+
+    /// <summary>No view is half installed and no message half delivered: the next segment needs nothing of this one's order.</summary>
+    public bool CanEndSegment => Healthy.All(IsLevelWithItsRing);
+
+    /// <summary>Checks this segment as a whole and returns the checker of the next one. Requires <see cref="CanEndSegment"/>.</summary>
+    /// <remarks>
+    /// The next segment starts with each node's current view, groups, quorum state and undelivered messages. Incarnations get new numbers:
+    /// ask <see cref="IndexOf"/>.
+    /// </remarks>
+    public HistoryChecker EndSegment()
+    {
+        Finish(new HistoryEnding());
+        var next = new HistoryChecker(options)
+        {
+            HasOneQuorateSide = HasOneQuorateSide,
+            HasContinuity = HasContinuity,
+            HasExclusiveTimes = HasExclusiveTimes,
+            _lastPrimary = _lastPrimary,
+        };
+        next._violations.AddRange(_violations);
+        next._told.AddRange(_told);
+        var current = Healthy.SelectMany(static node => node.View?.Members ?? []).ToHashSet();
+        current.UnionWith(_incarnations.GroupBy(static node => node.Name.Node).Select(static starts => starts.Last().Name));
+        var carried = _incarnations.FindAll(node => current.Contains(node.Name));
+        foreach (var node in carried) next.Begin(node.Name);
+        foreach (var node in carried) next.CarryView(node);
+        foreach (var node in carried) next.CarryMessages(node, this);
+        foreach (var node in carried) next.CarryQuorum(node, this);
+        (next.RegularViews, next.Sends, next.Deliveries) = (RegularViews, Sends, Deliveries);
+        (next.GroupChanges, next.GroupDeliveries) = (GroupChanges, GroupDeliveries);
+        return next;
+    }
+
+    private bool IsLevelWithItsRing(IncarnationRecord node)
+    {
+        if (node.View is not { } view) return true;
+        if (view.Id.IsTransitional || node.Epoch is not { } epoch || node.Groups.Epoch is not { } groups) return false;
+        if (epoch.Position != epoch.Ring.Order.Count) return false;
+        return view.Members.Select(Incarnation).Where(static member => member.Stopped is null).All(member =>
+            member.View == view && member.Groups.Epoch is { } other && SharedWith(groups, other).Count == SharedWith(other, groups).Count);
+    }
+
+    private void CarryView(IncarnationRecord old)
+    {
+        var node = Incarnation(old.Name);
+        (node.Identity, node.Stopped) = (old.Identity, old.Stopped);
+        if (old.View is not { } view || old.Epoch is not { Ring.Regular: { } regular } epoch) return;
+        var ring = Ring(epoch.Ring.Id);
+        Record(node, regular.Id, regular.Members).InstalledBy.Add(node.Index);
+        ring.IsInstalledByAll |= epoch.Ring.IsInstalledByAll;
+        node.View = Record(node, view.Id, view.Members);
+        node.View.InstalledBy.Add(node.Index);
+        var next = new Epoch(node, ring, isPartial: false);
+        next.Recovered.AddRange(epoch.Recovered);
+        ring.Epochs.Add(next);
+        node.Epochs.Add(next);
+        if (old.Groups.Epoch is not { } groups) return;
+        var carried = new GroupEpoch(node, ring, groups.Known)
+        {
+            HasForeign = groups.HasForeign,
+            KnowsAll = groups.KnowsAll,
+            HasOrdered = groups.HasOrdered,
+        };
+        carried.Lost.UnionWith(groups.Lost);
+        carried.Up.UnionWith(groups.Up);
+        node.Groups.Epoch = carried;
+        _groupEpochs.Add(carried);
+    }
+
+    private void CarryMessages(IncarnationRecord old, HistoryChecker before)
+    {
+        var node = Incarnation(old.Name);
+        foreach (var message in old.Messages.Values.Where(static message => message is { IsSent: true, IsFailed: false, Ring: null }))
+        {
+            var copy = Message(node, message.Counter);
+            (copy.IsSent, copy.SentAt, copy.Hash, copy.Size, copy.Level) = (true, message.SentAt, message.Hash, message.Size, message.Level);
+        }
+
+        foreach (var sender in _incarnations)
+        {
+            var index = before._byName[sender.Name].Index;
+            node.Fifo.Add(old.Fifo.ElementAtOrDefault(index));
+            if (old.Groups.Last.TryGetValue(index, out var last)) node.Groups.Last[sender.Index] = last;
+        }
+
+        var (from, to) = (old.Groups, node.Groups);
+        to.MembersHash = from.MembersHash;
+        foreach (var (slot, request) in from.Requests) to.Requests.Add(slot, request);
+        foreach (var (member, requests) in from.ByMember) to.ByMember.Add(member, requests);
+        foreach (var (name, group) in from.Groups) to.Groups.Add(name, group);
+        foreach (var (counter, sent) in from.Sent.Where(static pair => pair.Value.Outcome is null)) to.Sent.Add(counter, sent);
+    }
+
+    private void CarryQuorum(IncarnationRecord old, HistoryChecker before)
+    {
+        var index = IndexOf(old.Name);
+        if (before._verdicts.TryGetValue(old.Index, out var verdict)) _verdicts[index] = verdict;
+        foreach (var ring in new[] { verdict.View?.Id.Ring, old.Epoch?.Ring.Id }.OfType<RingId>())
+        {
+            if (before._verdictsOfRing.TryGetValue(ring, out var verdicts)) _verdictsOfRing[ring] = verdicts;
+            if (before._verdictsTold.TryGetValue((old.Index, ring), out var told)) _verdictsTold[(index, ring)] = told;
+            if (before._primaries.Contains(ring)) _primaries.Add(ring);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Collections;
+using System.Reflection;
+using Membership.Virtual;
+
+namespace Membership.Simulation.Soak;
+
+/// <summary>Finds collections in a node that grow for as long as a fault lasts. Walks the node's fields by reflection, so a new one is covered.</summary>
+internal sealed class GrowthMonitor
+{
+    /// <summary>A collection that was larger at so many checks in a row, and has <see cref="SuspiciousCount"/> items, leaks.</summary>
+    private const int RisesMax = 7;
+
+    private const int SuspiciousCount = 50;
+
+    /// <summary>Fields with a limit of their own that takes days to reach: 2 MiB of decisions, and 256 ended sessions.</summary>
+    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._ended"];
+
+    private Dictionary<(int Node, int Generation, string Field), (int Count, int Rises)> _sizes = [];
+
+    /// <summary>Items in all collections of the largest node at the last check.</summary>
+    public int Items { get; private set; }
+
+    /// <summary>Measures all running nodes.</summary>
+    public void Check(World world) => Check(world.Hosts.Where(static host => host.IsRunning).Select(static host => (host.Position, host.Generation, (object)host.Node!)));   // not null: it runs
+
+    /// <summary>Measures these objects; one with the same position and generation as before is compared with its earlier sizes.</summary>
+    public void Check(IEnumerable<(int Position, int Generation, object Root)> nodes)
+    {
+        Dictionary<(int, int, string), (int, int)> sizes = [];
+        Items = 0;
+        foreach (var (position, generation, root) in nodes)
+        {
+            var counts = Measure(root);
+            Items = Math.Max(Items, counts.Values.Sum());
+            foreach (var (field, count) in counts)
+            {
+                var before = _sizes.GetValueOrDefault((position, generation, field));
+                var rises = count > before.Count ? before.Rises + 1 : 0;
+                if (rises >= RisesMax && count >= SuspiciousCount)
+                    throw new PromiseBrokenException("growth", $"{field} of node {position + 1} has grown at {rises} checks in a row, to {count} items");
+                sizes[(position, generation, field)] = (count, rises);
+            }
+        }
+
+        _sizes = sizes;
+    }
+
+    /// <summary>Items by the field that holds their collection.</summary>
+    private static Dictionary<string, int> Measure(object root)
+    {
+        Dictionary<string, int> counts = [];
+        HashSet<object> seen = new(ReferenceEqualityComparer.Instance);
+        Stack<(object Value, string Field)> pending = new([(root, "")]);
+        while (pending.TryPop(out var next))
+        {
+            var type = next.Value.GetType();
+            if (type.IsPrimitive || next.Value is string or Delegate or Host or World || Exempt.Contains(next.Field) || !seen.Add(next.Value)) continue;
+            if (next.Value is IEnumerable items && !IsOurs(type))
+            {
+                if (type.IsArray && type.GetElementType() is { IsValueType: true }) continue;   // buffers and tables of a fixed size
+                var all = items.Cast<object?>().OfType<object>().ToList();
+                counts[next.Field] = counts.GetValueOrDefault(next.Field) + all.Count;
+                foreach (var item in all) pending.Push((item, $"{next.Field}[]"));
+            }
+            else if (IsOurs(type) || type.IsValueType)
+            {
+                foreach (var field in Fields(type))
+                {
+                    if (field.GetValue(next.Value) is { } value) pending.Push((value, IsOurs(type) ? $"{type.Name}.{field.Name}" : next.Field));
+                }
+            }
+        }
+
+        return counts;
+    }
+
+    private static bool IsOurs(Type type) => !type.IsArray && type.Namespace?.StartsWith("Membership.", StringComparison.Ordinal) == true;
+
+    private static IEnumerable<FieldInfo> Fields(Type? type) => type is null
+        ? []
+        : type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly).Concat(Fields(type.BaseType));
+}

@@ -1,0 +1,200 @@
+using System.Globalization;
+using Membership.Failover;
+using Membership.Invariants;
+using Membership.Quorum;
+using Membership.Totem;
+using Membership.Virtual;
+using Membership.Virtual.Witness;
+
+namespace Membership.Simulation.Soak;
+
+/// <summary>One soak run: hours or days of virtual time with faults that nobody repairs, then a repair after which all must be well.</summary>
+/// <remarks>The run has twelve or more periods. Each begins with some messages and locks, and ends with a check of the history so far, which is then dropped.</remarks>
+internal sealed class SoakRun
+{
+    /// <summary>A shorter run would have no quiet time between its bursts of traffic.</summary>
+    public static readonly TimeSpan DurationMin = TimeSpan.FromMinutes(30);
+
+    private const long Second = 1_000_000_000;
+    private const long CheckInterval = 5 * Second;
+    private const long PeriodMax = 1800 * Second;
+    private const long LockBurst = 2 * Second;
+    private const int PeriodsMin = 12;
+    private const int ProgressLines = 6;
+    private const int UsersMax = 3;
+
+    /// <summary>A history that could not be cut before it reached this size fails the run.</summary>
+    private const int HistorySizeMax = 1_000_000;
+
+    private readonly SoakSettings _settings;
+    private readonly Action<string> _progress;
+    private readonly World _world;
+    private readonly SeededRandom _random;
+    private readonly FaultInjector _faults;
+    private readonly RetryMonitor _retries;
+    private readonly AvailabilityMonitor _availability;
+    private readonly GrowthMonitor _growth = new();
+    private readonly int[] _joined;   // by node: the generation that joined the group
+    private readonly TimeSpan _began = Environment.CpuUsage.TotalTime;
+    private (long From, Action<string> Sink)? _trace;
+
+    /// <param name="settings">What to run.</param>
+    /// <param name="progress">Gets the settings, a few lines of progress and the outcome.</param>
+    public SoakRun(SoakSettings settings, Action<string> progress)
+    {
+        (_settings, _progress, _random) = (settings, progress, new SeededRandom(settings.Seed).Fork(41));
+        _world = new World(settings.World, settings.Seed, new KeyedHashCipherSuite()) { KnowsWhoGoes = settings.HasOneQuorateSide };
+        _world.Network.Options = settings.Network;
+        var quorum = settings.Quorum;
+        var witness = quorum.Witness == WitnessAlgorithm.None ? null : new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
+        (_world.History.HasOneQuorateSide, _world.History.HasContinuity) = (settings.HasOneQuorateSide, witness is null);
+        if (settings.HasOneQuorateSide) _world.KeepWords();
+        _faults = new FaultInjector(_world, settings, witness, _random.Fork(1));
+        _retries = new RetryMonitor(_world, settings);
+        _availability = new AvailabilityMonitor(_world, settings);
+        _world.ResourcesChanged = _retries.Observe;
+        _joined = new int[settings.World.Nodes];
+    }
+
+    /// <summary>Retries of the resource that fails everywhere.</summary>
+    public int Retries => _retries.Retries;
+
+    /// <summary>Segments of the history that were checked and dropped.</summary>
+    public int Segments { get; private set; }
+
+    /// <summary>Traces everything from a virtual time on. The run itself does not change.</summary>
+    public void TraceFrom(TimeSpan time, Action<string> trace) => _trace = ((long)time.TotalNanoseconds, trace);
+
+    /// <summary>Returns what was violated; empty if the run passed.</summary>
+    public IReadOnlyList<Violation> Run()
+    {
+        _progress(_settings.ToString());
+        List<Violation> violations = [];
+        try
+        {
+            Start();
+            if (Endure()) Recover();
+        }
+        catch (Exception thrown)
+        {
+            violations.Add(Simulator.ViolationOf(thrown));
+        }
+
+        violations.AddRange(_world.History.Violations);
+        Report(violations.Count == 0 ? "passed" : "failed");
+        return violations;
+    }
+
+    private void Start()
+    {
+        // The turns of a pair that fences rely on clocks as good as quartz; leases allow for rates that differ by a fifth.
+        var driftMax = (_settings.World.Power is null || _settings.Quorum.Mode != QuorumMode.TwoNode) && _random.Chance(0.3) ? 90_000 : 200;
+        foreach (var host in _world.Hosts)
+        {
+            host.ClockOffset = _random.Between(0, 3650L * 86_400 * Second);   // up to ten years of uptime
+            host.ClockDriftPpm = _random.Between(-driftMax, driftMax);
+            host.DiskLatency = (long)_random.LogBetween(50_000, 50_000_000);
+            host.Start(hasDisk: true);
+        }
+
+        _faults.Schedule();
+    }
+
+    /// <summary>False: the history shows a violation.</summary>
+    private bool Endure()
+    {
+        var end = (long)_settings.Duration.TotalNanoseconds;
+        var periods = Math.Max(PeriodsMin, (end + PeriodMax - 1) / PeriodMax);
+        for (var period = 1; period <= periods; period++)
+        {
+            var periodEnd = end / periods * period;
+            var isCut = period == 1;
+            while (!isCut && _world.Now < periodEnd)
+            {
+                isCut = _world.TryEndHistorySegment();
+                if (isCut) Segments++;
+                if (!Advance()) return false;
+            }
+
+            if (_world.History.Size > HistorySizeMax) throw new PromiseBrokenException("growth", "the cluster has not been quiet for long enough to cut its history");
+            if (period > 1) SendTraffic();
+            while (_world.Now < periodEnd)
+            {
+                if (!Advance()) return false;
+            }
+
+            _growth.Check(_world);
+            if (period % (periods / ProgressLines) == 0) Report("running");
+        }
+
+        return true;
+    }
+
+    private bool Advance()
+    {
+        if (!RunFor(CheckInterval)) return false;
+        _retries.Check(CheckInterval);
+        _availability.Check();
+        return true;
+    }
+
+    private bool RunFor(long time)
+    {
+        if (_trace is var (from, sink) && _world.Now + time > from) _world.TraceSink = sink;
+        return _world.RunTo(_world.Now + time) && _world.History.Violations.Count == 0;
+    }
+
+    /// <summary>Up to three nodes send to the ring and to a group, and use locks for a moment.</summary>
+    private void SendTraffic()
+    {
+        foreach (var host in _world.Hosts.Take(UsersMax).Where(static host => host is { IsRunning: true, View: not null }))
+        {
+            if (_joined[host.Position] != host.Generation) host.JoinGroup(0, "soak");
+            _joined[host.Position] = host.Generation;
+            var payload = new byte[(int)_random.LogBetween(sizeof(ulong), Math.Min(_settings.World.MessageBytesMax, 100_000))];
+            BitConverter.TryWriteBytes(payload, _random.NextUInt64());
+            host.Submit(payload, DeliveryLevel.Agreed, count: 3);
+            host.Submit(payload, DeliveryLevel.Safe);
+            host.SendToGroups(0, payload.AsSpan(0, sizeof(ulong)), DeliveryLevel.Safe);
+            if (host.Node is not { Quorum.IsQuorate: true }) continue;   // requests would wait in a bounded queue, which looks like a leak
+            host.UseLocks(programs: 1, move: false);
+            _world.At(_world.Now + LockBurst, host.EndLocks);
+        }
+    }
+
+    /// <summary>After the repair the nodes form one view and run every resource, whatever the faults have left behind.</summary>
+    private void Recover()
+    {
+        _world.ResourcesChanged = null;
+        var fencing = _settings.World.Power is { } power ? (3 * (power.OffWithin + power.Delay)) + TimeSpan.FromMinutes(10) : TimeSpan.Zero;
+        var deadline = _world.Now + (10 * _settings.ViewChange) + (long)(fencing + TimeSpan.FromMinutes(10)).TotalNanoseconds;
+        for (var calm = 0; calm < 2 && _world.Now < deadline; calm = IsWell() ? calm + 1 : 0)
+        {
+            _faults.Repair();
+            if (!RunFor(_settings.ViewChange)) return;
+        }
+
+        foreach (var host in _world.Hosts)
+        {
+            host.CheckGroupCounters();
+            host.CheckQuorumAtRest();
+            host.CheckResourcesAtRest();
+            host.CheckLocksAtRest();
+            host.CheckDecisions();
+            _world.History.Ended(host.Incarnation, _world.Now);
+        }
+
+        _world.History.Finish(new HistoryEnding { IsQuiesced = true, Cliques = [[.. _world.Hosts.Select(static host => host.Incarnation)]] });
+    }
+
+    private bool IsWell() => _world.Hosts.All(host =>
+        host.View?.Members.Count == _world.Hosts.Count && host.Node is { State: TotemState.Operational, QueuedBytes: 0, Resources.IsClear: true } node
+        && node.Resources.Resources.All(static resource => resource.State == ResourceState.Running)
+        && node.Resources.Machines.All(static machine => machine.Shooter is null));
+
+    private void Report(string state) => _progress(string.Create(
+        CultureInfo.InvariantCulture,
+        $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s) after {(Environment.CpuUsage.TotalTime - _began).TotalSeconds:F1} s of processor: " +
+        $"{_world.EventsDone / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, {_world.PowerTally.SwitchedOff} fenced, " +
+        $"{Segments} segments, history {_world.History.Size}, node {_growth.Items} items, heap {GC.GetTotalMemory(false) >> 20} MiB"));
+}
