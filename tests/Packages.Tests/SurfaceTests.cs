@@ -1,9 +1,11 @@
+using Membership.Namespaces;
+using Membership.Packages.Tests.Surface;
 using Mono.Cecil;
 using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Everything public in the assemblies of commit 6c4d0cd is still found under its name and with its signature, so that compiled programs go on working.</summary>
+/// <summary>Everything public in the assemblies of 6c4d0cd and cafea3b is still found under its name and with its signature, so that compiled programs go on working.</summary>
 public sealed class SurfaceTests
 {
     /// <summary>What could not be kept when gRPC's own packages took the place of our types, each with its reason.</summary>
@@ -17,23 +19,59 @@ public sealed class SurfaceTests
         "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
     ];
 
+    private static readonly string[] Packaged = ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
+
+    public static IEnumerable<object[]> Released =>
+        from folder in new[] { "assemblies", "cafea3b/assemblies" } from name in Packaged select new object[] { folder, name };
+
+    [Fact]
+    public void ApiCompat_finds_no_breaking_change_since_the_last_release()
+    {
+        var (code, output, error) = Command.Execute(
+            "dotnet", Product.HangLimit, "msbuild", Product.Data("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
+            $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
+            $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
+
+        Assert.True(code == 0, output + error);
+    }
+
+    // ApiCompat does not compare default values.
+    [Fact]
+    public void Optional_parameters_keep_their_defaults()
+    {
+        var released = Defaults(Product.Data("cafea3b/assemblies"));
+
+        Assert.NotEmpty(released);
+        Assert.Empty(released.Except(Defaults(AppContext.BaseDirectory)));
+    }
+
     [Theory]
-    [InlineData("Membership.Client")]
-    [InlineData("Membership.Grpc")]
-    [InlineData("Membership.Proto")]
-    [InlineData("Membership.Testing")]
-    public void Every_public_type_and_member_is_still_there(string name)
+    [MemberData(nameof(Released))]
+    public void Every_public_type_and_member_is_still_there(string folder, string name)
     {
         using var resolver = new DefaultAssemblyResolver();
         resolver.AddSearchDirectory(AppContext.BaseDirectory);
         resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
-        using var before = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, "Data", "assemblies", $"{name}.dll"));
+        using var before = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, "Data", folder, $"{name}.dll"));
         using var now = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, $"{name}.dll"), new ReaderParameters { AssemblyResolver = resolver });
         var types = before.MainModule.GetTypes().Where(IsVisible).ToList();
 
         Assert.NotEmpty(types);
         Assert.Empty(types.SelectMany(type => Broken(type, Find(now, type.FullName))).Except(Gone));
     }
+
+    // Each default is listed with the parameters before it, so a longer overload may take over the defaults of a shorter one.
+    private static List<string> Defaults(string folder) => [.. Packaged.SelectMany(name =>
+    {
+        using var module = ModuleDefinition.ReadModule(Path.Combine(folder, $"{name}.dll"));
+        return (
+            from method in module.GetTypes().Where(IsVisible).SelectMany(type => type.Methods)
+            where IsVisible(method.Attributes)
+            from parameter in method.Parameters
+            where parameter.IsOptional
+            let leading = string.Join(", ", method.Parameters.Take(parameter.Index + 1).Select(each => each.Name))
+            select $"{method.DeclaringType.FullName}.{method.Name}({leading} = {parameter.Constant ?? "default"})").ToList();
+    })];
 
     // What a program compiled against the type before does not find in the one of now, or finds to be asked of it.
     private static IEnumerable<string> Broken(TypeDefinition before, TypeDefinition? now)

@@ -1,0 +1,111 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Net.Sockets;
+using System.Text.Json;
+using Membership.Namespaces;
+
+namespace Membership.Packages.Tests.Surface;
+
+/// <summary>Three of today's daemons, started from the state directories that an earlier release left (Data/record-state.sh).</summary>
+internal sealed class EarlierCluster : IAsyncDisposable
+{
+    private const string Page = "127.41.0.1:15406";
+    private static readonly string[] Nodes = ["n1", "n2", "n3"];
+
+    private readonly List<DaemonProcess> _daemons = [];
+    private readonly Socket _reservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+
+    /// <summary>Unpacks the archive of a release; nothing runs yet.</summary>
+    public EarlierCluster(string release)
+    {
+        using var archive = new GZipStream(File.OpenRead(Product.Data($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
+        TarFile.ExtractToDirectory(archive, Folder, overwriteFiles: false);
+        foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
+            File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        File.WriteAllText(Path.Combine(Folder, "membership.yaml"), Read("template.yaml").Replace("@FOLDER@", Folder, StringComparison.Ordinal));
+    }
+
+    public string Folder { get; } = Directory.CreateTempSubdirectory("membership-earlier-").FullName;
+
+    public string Log => string.Join('\n', _daemons.Select(daemon => daemon.Log));
+
+    /// <summary>A file of the archive.</summary>
+    public string Read(string path) => File.ReadAllText(Path.Combine(Folder, path));
+
+    /// <summary>Runs <c>mbr</c> at n1 and parses its answer.</summary>
+    public JsonElement Query(string command) => JsonElement.Parse(Product.Output(Folder, $"mbr {command} --json --timeout 30s"));
+
+    /// <summary>Starts the daemons and waits until all are members and all resources that should run do.</summary>
+    public async Task StartAsync()
+    {
+        await Eventually.HoldsAsync("the recorded addresses are free", Product.HangLimit, TryReserveAddresses);
+        Product.Output(Folder, "mbr key generate --out cluster.key");
+        foreach (var node in Nodes)
+        {
+            _daemons.Add(DaemonProcess.Start(null, [
+                "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}", "--socket", $"{Folder}/{node}.sock",
+                .. node == "n1" ? ["--page", Page] : Array.Empty<string>()]));
+        }
+
+        await Eventually.HoldsAsync("three members that run their resources", Product.HangLimit, IsSettled, () => Log);
+    }
+
+    /// <summary>The Prometheus page of n1.</summary>
+    public async Task<string> ReadMetricsAsync()
+    {
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        return await client.GetStringAsync(new Uri($"http://{Page}/metrics"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            // An orderly stop also ends the keepers and the resources.
+            foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
+            await Task.WhenAll(_daemons.Select(daemon => daemon.ExitAsync(Product.HangLimit)));
+            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit, () => !Directory.GetDirectories("/proc").Any(UsesFolder));
+        }
+        finally
+        {
+            foreach (var daemon in _daemons) daemon.Dispose();
+            _reservation.Dispose();
+            Directory.Delete(Folder, recursive: true);
+        }
+    }
+
+    private bool UsesFolder(string process)
+    {
+        try
+        {
+            return File.ReadAllText($"{process}/cmdline").Contains(Folder, StringComparison.Ordinal);
+        }
+        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        {
+            return false;   // not a process, or it has just ended
+        }
+    }
+
+    private bool IsSettled()
+    {
+        if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has ended:\n{Log}");
+        if (Product.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return false;
+        var status = JsonElement.Parse(output);
+        return status.GetProperty("view") is { ValueKind: JsonValueKind.Object } view && view.GetProperty("members").GetArrayLength() == 3
+            && status.GetProperty("resources").EnumerateArray().Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
+    }
+
+    // The addresses are part of the recorded state, so test runs on one machine take turns. An abstract socket is released on a crash too.
+    private bool TryReserveAddresses()
+    {
+        try
+        {
+            _reservation.Bind(new UnixDomainSocketEndPoint("\0membership-earlier-cluster"));
+            return true;
+        }
+        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            return false;
+        }
+    }
+}

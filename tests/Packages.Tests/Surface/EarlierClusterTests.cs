@@ -1,0 +1,96 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Membership.Packages.Tests.Surface;
+
+/// <summary>A cluster that an earlier release stopped starts with today's programs and has lost nothing.</summary>
+public sealed partial class EarlierClusterTests
+{
+    /// <summary>Commands with keys that only running them shows, because the keys come from maps.</summary>
+    private static readonly string[] Commands =
+        ["status", "check quorum --crit 9", "check quorum --exclusive", "check links", "check resources", "check problems", "lock show unknown"];
+
+    [Fact]
+    public async Task State_directories_of_a2ae137_open_whole()
+    {
+        await using var cluster = new EarlierCluster("a2ae137");
+
+        await cluster.StartAsync();
+
+        AssertOperatorCommandsAndTokensSurvive(cluster);
+    }
+
+    // One test, because starting the cluster takes most of the time.
+    [Fact]
+    public async Task State_directories_of_cafea3b_open_whole_and_the_cluster_answers_in_the_same_form()
+    {
+        await using var cluster = new EarlierCluster("cafea3b");
+        var history = Lines(cluster.Read("n1/history"));
+        var fencing = Lines(cluster.Read("n1/fencing-history"));
+
+        await cluster.StartAsync();
+
+        AssertOperatorCommandsAndTokensSurvive(cluster);
+        AssertListed(history, cluster.Query("history --last 10000"), "kind");
+        AssertListed(fencing, cluster.Query("fence history"), "machine", "by", "era", "place");
+        var outputs = Commands.SelectMany(command => JsonPaths.OfCommand(cluster.Folder, $"mbr {command} --json --timeout 30s"));
+        Baseline.AssertKept("cluster-outputs", outputs.Where(IsIndependentOfTiming));
+        var page = await cluster.ReadMetricsAsync();
+        Baseline.AssertKept("prometheus-series", page.Split('\n').SelectMany(Series).Where(IsIndependentOfTiming));
+    }
+
+    [Fact]
+    public async Task A_replay_file_of_cafea3b_leads_to_the_same_decisions()
+    {
+        await using var cluster = new EarlierCluster("cafea3b");
+        var changed = cluster.Read("decisions.jsonl").Replace("Running on", "Lost on", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "changed.jsonl"), changed);
+
+        Assert.Equal(0, Product.Run(cluster.Folder, "mbr replay decisions.jsonl").Code);
+        Assert.Equal(1, Product.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // the decisions are really compared
+    }
+
+    private static void AssertOperatorCommandsAndTokensSurvive(EarlierCluster cluster)
+    {
+        var table = cluster.Query("resource list");
+        var token = Product.Output(cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
+
+        Assert.Equal("n1", Named(table, "resources", "db").GetProperty("owner").GetString());
+        Assert.Equal("n2", Named(table, "resources", "moved").GetProperty("moved_to").GetString());
+        Assert.True(Named(table, "resources", "stopped").GetProperty("stopped").GetBoolean());
+        Assert.True(Named(table, "resources", "held").GetProperty("held").GetBoolean());
+        Assert.True(Named(table, "nodes", "n3").GetProperty("standby").GetBoolean());
+        Assert.Equal(4, cluster.Query("quorum status").GetProperty("votes").GetInt32());
+        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(cluster.Read("token"), CultureInfo.InvariantCulture));
+    }
+
+    private static void AssertListed(List<JsonElement> recorded, JsonElement answer, params string[] keys)
+    {
+        Assert.NotEmpty(recorded);
+        Assert.Empty(recorded.Select(Identity).Except(answer.GetProperty("events").EnumerateArray().Select(Identity)));
+
+        string Identity(JsonElement happened) =>
+            $"{happened.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} {string.Join(' ', keys.Select(happened.GetProperty))}";
+    }
+
+    private static JsonElement Named(JsonElement table, string list, string name) =>
+        table.GetProperty(list).EnumerateArray().Single(item => item.GetProperty("name").ValueEquals(name));
+
+    private static List<JsonElement> Lines(string text) =>
+        [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
+
+    private static IEnumerable<string> Series(string line) => line.StartsWith("# TYPE ", StringComparison.Ordinal)
+        ? [line["# TYPE ".Length..]]
+        : line.StartsWith('#') ? [] : Label().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
+
+    // A check may warn about a busy machine. These series appear only after certain events; MonitoringNameTests pins them.
+    private static bool IsIndependentOfTiming(string fact) => !TimingDependent().IsMatch(fact);
+
+    [GeneratedRegex("exits 0$|_input_slowest_|_owner_age_|_devices_answering|_call_active")]
+    private static partial Regex TimingDependent();
+
+    [GeneratedRegex("[{,](\\w+)=\"")]
+    private static partial Regex Label();
+}

@@ -1,0 +1,87 @@
+using System.Text.RegularExpressions;
+using Mono.Cecil;
+using Mono.Cecil.Cil;
+using Xunit;
+
+namespace Membership.Packages.Tests.Surface;
+
+/// <summary>Names that alerts, dashboards and scripts match on. They are read from compiled code, so rarely reported ones count too.</summary>
+public sealed partial class MonitoringNameTests
+{
+    [Fact]
+    public void Log_events_keep_their_ids() => Baseline.AssertKept(
+        "log-events",
+        from method in Product.ReadAll("membershipd").Append(Product.Read("mbr", "Membership.Client")).SelectMany(Methods)
+        from call in method.Body.Instructions
+        where call.Operand is MethodReference { DeclaringType.Name: "EventId", Name: ".ctor" or "op_Implicit" }
+        from id in new[] { call.Previous, call.Previous.Previous }.Select(argument => argument?.Operand).OfType<int>().Take(1)
+        select $"{id}");
+
+    // The table of problem kinds is the code that has the constants "no-quorum" and "ring-stalled".
+    [Fact]
+    public void Problems_keep_their_ids() => Baseline.AssertKept(
+        "problem-ids",
+        Methods(Product.Read("membershipd", "membershipd")).Select(method => Constants(method.Body.Instructions).ToList())
+            .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants));
+
+    [Fact]
+    public void Environment_variables_keep_their_names() => Baseline.AssertKept(
+        "environment-variables",
+        from program in new[] { "mbr", "membershipd", "membership-keeper" }
+        from method in Product.ReadAll(program).SelectMany(Methods)
+        from constant in Constants(method.Body.Instructions)
+        where Variable().IsMatch(constant)
+        select constant);
+
+    [Fact]
+    public void Metrics_of_the_daemon_keep_their_names_units_and_labels() =>
+        Baseline.AssertKept("metrics", Methods(Product.Read("membershipd", "membershipd")).SelectMany(MetricsDefinedIn));
+
+    [Fact]
+    public void Metrics_and_spans_of_the_SDK_keep_their_names_and_tags() => Baseline.AssertKept(
+        "sdk-telemetry-names",
+        from type in Product.Read("mbr", "Membership.Client").Types
+        let constants = type.NestedTypes.Append(type).SelectMany(each => each.Methods).Where(method => method.HasBody)
+            .SelectMany(method => Constants(method.Body.Instructions)).ToList()
+        where constants.Exists(MetricName().IsMatch)
+        from constant in constants
+        where Name().IsMatch(constant)
+        select constant);
+
+    // A definition reaches from its name to the next name. Its labels are constants in the code that it refers to, in the same namespace.
+    private static IEnumerable<string> MetricsDefinedIn(MethodDefinition table)
+    {
+        var code = table.Body.Instructions.ToList();
+        var starts = Enumerable.Range(0, code.Count).Where(at => code[at].Operand is string text && MetricName().IsMatch(text)).ToList();
+        if (!table.IsConstructor) return [];
+        return
+            from range in starts.Zip(starts.Skip(1).Append(code.Count))
+            from constant in Reachable(code[range.First..range.Second], NamespaceOf(table.DeclaringType), [])
+            where Name().IsMatch(constant)
+            select $"{code[range.First].Operand} {constant}";
+    }
+
+    private static List<string> Reachable(IReadOnlyCollection<Instruction> code, string space, HashSet<MethodDefinition> seen) =>
+    [
+        .. Constants(code),
+        .. code.Select(instruction => instruction.Operand).OfType<MethodDefinition>()
+            .Where(callee => callee.HasBody && NamespaceOf(callee.DeclaringType) == space && seen.Add(callee))
+            .SelectMany(callee => Reachable([.. callee.Body.Instructions], space, seen)),
+    ];
+
+    private static string NamespaceOf(TypeDefinition type) => type.IsNested ? NamespaceOf(type.DeclaringType) : type.Namespace;
+
+    private static IEnumerable<MethodDefinition> Methods(ModuleDefinition module) =>
+        module.GetTypes().SelectMany(type => type.Methods).Where(method => method.HasBody);
+
+    private static IEnumerable<string> Constants(IEnumerable<Instruction> code) => code.Select(each => each.Operand).OfType<string>();
+
+    [GeneratedRegex(@"^(membership|rpc|process|dotnet|target)(\.[a-z_]+)+$")]
+    private static partial Regex MetricName();
+
+    [GeneratedRegex(@"^(\{[a-z_]+\}|By|[a-z][a-z0-9_.-]*)$")]
+    private static partial Regex Name();
+
+    [GeneratedRegex("^(MBR|MEMBERSHIP)_[A-Z_]+$")]
+    private static partial Regex Variable();
+}

@@ -1,0 +1,63 @@
+using System.Reflection;
+using System.Runtime.Loader;
+using Membership.Namespaces;
+using Mono.Cecil;
+
+namespace Membership.Packages.Tests.Surface;
+
+/// <summary>The three programs under test, as processes and as compiled assemblies.</summary>
+internal static class Product
+{
+    /// <summary>A program that takes longer than this is considered hung.</summary>
+    public static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(2);
+
+    /// <summary>A file or folder of the test data.</summary>
+    public static string Data(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
+
+    /// <summary>Runs a command line in a folder. Its first word is one of the programs; no word contains a space.</summary>
+    public static (int Code, string Output, string Error) Run(string folder, string commandLine)
+    {
+        var words = commandLine.Split(' ');
+        return Command.Execute(
+            "env", HangLimit, ["-C", folder, $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", $"MBR_SOCKET={folder}/n1.sock",
+            $"MBR_DAEMON={DaemonProgram.Daemon}", PathOf(words[0]), .. words[1..]]);
+    }
+
+    /// <summary>Runs a command line that must succeed and returns its output.</summary>
+    public static string Output(string folder, string commandLine)
+    {
+        var (code, output, error) = Run(folder, commandLine);
+        return code == 0 ? output : throw new CommandFailedException($"{commandLine}: exit {code}\n{output}{error}");
+    }
+
+    /// <summary>Reads the IL of one assembly of a program.</summary>
+    public static ModuleDefinition Read(string program, string assembly) =>
+        ModuleDefinition.ReadModule(new MemoryStream(File.ReadAllBytes(Path.Combine(FolderOf(program), $"{assembly}.dll"))));
+
+    /// <summary>Reads the IL of all assemblies of a program that this repository builds.</summary>
+    public static IEnumerable<ModuleDefinition> ReadAll(string program) => Directory.GetFiles(FolderOf(program), "Membership.*.dll")
+        .Select(file => Path.GetFileNameWithoutExtension(file)).Append(program).Select(assembly => Read(program, assembly));
+
+    /// <summary>Loads one assembly of a program. Third-party assemblies are shared with the tests, so their types are usable here.</summary>
+    public static Assembly Load(string program, string assembly) =>
+        new ProgramContext(FolderOf(program)).LoadFromAssemblyName(new AssemblyName(assembly));
+
+    private static string FolderOf(string program) => Path.GetDirectoryName(PathOf(program))!; // a path of a file
+
+    private static string PathOf(string program) => program switch
+    {
+        "mbr" => DaemonProgram.Cli,
+        "membershipd" => DaemonProgram.Daemon,
+        _ => Path.GetFullPath(Path.Combine(DaemonProgram.Daemon, "..", "..", program, program)),
+    };
+
+    private sealed class ProgramContext(string folder) : AssemblyLoadContext
+    {
+        protected override Assembly? Load(AssemblyName assemblyName)
+        {
+            var file = Path.Combine(folder, $"{assemblyName.Name}.dll");
+            var isShared = assemblyName.Name is "Google.Protobuf" or "System.CommandLine";
+            return !isShared && File.Exists(file) ? LoadFromAssemblyPath(file) : null;
+        }
+    }
+}
