@@ -266,7 +266,7 @@ internal sealed class DaemonProcess
         }
     }
 
-    private int RequestBytesMax => (2 * _configuration.Ring.MessageBytesMax) + 65536;
+    private int RequestBytesMax => Math.Max((2 * _configuration.Ring.MessageBytesMax) + 65536, LockApi.RequestBytesMax);
 
     private string KeeperDirectory =>
         Path.GetFullPath(_line.KeeperDirectory ?? (_manager.IsThere ? CommandLine.DefaultKeeperDirectory : Path.Combine(_line.StateDirectory, "keeper")));
