@@ -59,7 +59,8 @@ public class DropInTests
 
         await daemon.LookAsync(1, Db, new KeeperCommand.Seek("web", "systemd", """{"unit":"web.service"}"""));
 
-        await Eventually.HoldsAsync("a warning", Deadline, () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync("a warning", Deadline,
+            () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
         await Eventually.HoldsAsync("both drop-ins", Deadline, () => Show("db", "Restart") == "no" && Show("web", "Restart") == "no");
         Assert.DoesNotContain("membershipd.service", Show("db", "Before"), StringComparison.Ordinal);
         Assert.Contains("membershipd.service", Show("web", "Before"), StringComparison.Ordinal);

@@ -48,7 +48,8 @@ public class RenewalTests
         await daemon.StartAddressAsync(1, TwoHosts.Old);
         await daemon.RunsAsync(1);
 
-        await Eventually.HoldsAsync("a warning", Deadline, () => keeper.Log.Contains("renewed by nftables transactions", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("a warning", Deadline,
+            () => keeper.Log.Contains("renewed by nftables transactions", StringComparison.Ordinal));
 
         await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(TwoHosts.Old));
         Assert.DoesNotContain("was silent", keeper.Log, StringComparison.Ordinal);
@@ -116,7 +117,8 @@ public class RenewalTests
         network.OnKeeper(() =>
         {
             using var filter = new PacketFilter();
-            foreach (var table in new[] { IPAddress.Any, IPAddress.IPv6Any }.SelectMany(static any => GuardTable.For(any.AddressFamily, "test")))
+            foreach (var table in new[] { IPAddress.Any, IPAddress.IPv6Any }
+                .SelectMany(static any => GuardTable.For(any.AddressFamily, "test")))
             {
                 Assert.Equal(0, filter.Commit(GuardTable.Transaction([.. table.Creation(), table.Begin(Minute)])));
                 using var renewal = PacketRenewal.Install(filter, table);

@@ -220,7 +220,8 @@ public class UnitStopTests
                 string Text(string lines) => $"[Service]\n{lines.Replace("DIR", keeper.Directory, StringComparison.Ordinal)}\n";
                 if (part is not null) systemd.Describe("part.service", Text(part));
                 systemd.Describe("app.service", Text(unit));
-                await node.Daemon.StartAsync("app", 1, """{"unit":"app.service","check_interval_ms":200}""", stopTimeoutMs: 100, type: "systemd");
+                await node.Daemon.StartAsync("app", 1, """{"unit":"app.service","check_interval_ms":200}""",
+                    stopTimeoutMs: 100, type: "systemd");
                 if (runs) await node.Daemon.RunsAsync(1);
                 return node;
             }
@@ -233,7 +234,8 @@ public class UnitStopTests
 
         public bool Has(string file) => File.Exists(Path.Combine(keeper.Directory, file));
 
-        public Task AwaitFileAsync(string file) => Eventually.HoldsAsync($"the file {file} appear", Deadline, () => Has(file), () => keeper.Log);
+        public Task AwaitFileAsync(string file) =>
+            Eventually.HoldsAsync($"the file {file} appear", Deadline, () => Has(file), () => keeper.Log);
 
         public string Show(string property) => systemd.Say("show", $"--property={property}", "--value", "app").Output.Trim();
 
@@ -246,7 +248,8 @@ public class UnitStopTests
 
         public async Task IsStuckAsync(string reason)
         {
-            await Daemon.SeeAsync<KeeperEvent.Troubled>(told => told.Trouble is HeldTrouble.Stuck && told.Reason.Contains(reason, StringComparison.Ordinal));
+            await Daemon.SeeAsync<KeeperEvent.Troubled>(told =>
+                told.Trouble is HeldTrouble.Stuck && told.Reason.Contains(reason, StringComparison.Ordinal));
             Assert.Empty(Daemon.Told.OfType<KeeperEvent.Stopped>());
         }
 

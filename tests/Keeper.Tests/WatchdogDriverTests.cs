@@ -51,7 +51,8 @@ public sealed class WatchdogDriverTests : IDisposable
 
         var traits = new WatchdogDrivers(_sysfs).TraitsOf("IPMI", options: 0, "/dev/watchdog");
 
-        Assert.Equal(isProof, WatchdogProof.Objection(traits, WatchdogProof.TimeMin, isKept: true, pausedBy: null, isTrusted: false) is null);
+        Assert.Equal(isProof,
+            WatchdogProof.Objection(traits, WatchdogProof.TimeMin, isKept: true, pausedBy: null, isTrusted: false) is null);
         Assert.Equal(isEndless, traits.IsEndless);
     }
 

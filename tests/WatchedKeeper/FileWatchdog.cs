@@ -35,7 +35,8 @@ internal sealed class FileWatchdog : IWatchdog
     public TimeSpan? Time => TimeSpan.FromSeconds(File.ReadLines(_path).LastOrDefault(static line => line.StartsWith("time ", StringComparison.Ordinal)) is { } line ? int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture) : LongTime);
 
     public TimeSpan Pretimeout =>
-        TimeSpan.FromSeconds(_words.Contains("fixed-pretimeout") || (_words.Contains("pretimeout") && !File.ReadLines(_path).Contains("no-pretimeout")) ? 9 : 0);
+        TimeSpan.FromSeconds(_words.Contains("fixed-pretimeout")
+            || (_words.Contains("pretimeout") && !File.ReadLines(_path).Contains("no-pretimeout")) ? 9 : 0);
 
     public void DisablePretimeout() => Write("no-pretimeout");
 

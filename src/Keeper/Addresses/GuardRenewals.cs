@@ -22,7 +22,8 @@ internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : ID
         foreach (var table in _tables.Keys.Except(guard.Tables).ToList()) Remove(table);
         var renewals = guard.Tables.Select(table => For(filter, table)).ToList();
         if (renewals.Contains(null)) return false;
-        var isRenewed = renewals.OfType<PacketRenewal>().All(each => each.TryRenew(() => guard.RestMilliseconds, guard.CommittedMilliseconds));
+        var isRenewed = renewals.OfType<PacketRenewal>()
+            .All(each => each.TryRenew(() => guard.RestMilliseconds, guard.CommittedMilliseconds));
         _failures = isRenewed ? 0 : _failures + 1;
         if (_failures == FailuresUntilLogged) SayFallback("frames on the interface lo do not renew it; check that lo is up");
         return isRenewed;
@@ -54,5 +55,5 @@ internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : ID
     }
 
     private void SayFallback(string reason) =>
-        say($"the guard of {guard.Names} is renewed by nftables transactions, which can keep nft from finishing on a large rule set: {reason}");
+        say($"the guard of {guard.Names} is renewed by nftables transactions, which can stall nft on a large rule set: {reason}");
 }

@@ -88,7 +88,8 @@ internal sealed class GuardTable
     /// <summary>The milliseconds until an element expires, from the answer to a question about it; null if it has no timeout.</summary>
     public static long? ReadRemaining(ReadOnlyMemory<byte> body) =>
         Netlink.Attributes(body[4..]).Where(static attribute => attribute.Type == 3)
-            .SelectMany(static elements => Netlink.Attributes(elements.Value)).SelectMany(static element => Netlink.Attributes(element.Value))
+            .SelectMany(static elements => Netlink.Attributes(elements.Value))
+            .SelectMany(static element => Netlink.Attributes(element.Value))
             .Where(static attribute => attribute.Type == 5)
             .Select(static expiration => (long?)BinaryPrimitives.ReadInt64BigEndian(expiration.Value.Span)).FirstOrDefault();
 
@@ -165,11 +166,13 @@ internal sealed class GuardTable
     ];
 
     private byte[] BaseChain(string name, int hook, int priority) =>
-        Message(NewChain, Netlink.Create, Text(3, name), Netlink.Attribute(Nested | 4, Number(1, hook), Number(2, priority)), Text(7, "filter"));
+        Message(NewChain, Netlink.Create, Text(3, name),
+            Netlink.Attribute(Nested | 4, Number(1, hook), Number(2, priority)), Text(7, "filter"));
 
     private static byte[] Meta(int key) => Expression("meta", Number(1, 1), Number(2, key));
 
-    private byte[] Payload(int addressOffset) => Expression("payload", Number(1, 1), Number(2, 1), Number(3, addressOffset), Number(4, _kind.AddressBytes));
+    private byte[] Payload(int addressOffset) =>
+        Expression("payload", Number(1, 1), Number(2, 1), Number(3, addressOffset), Number(4, _kind.AddressBytes));
 
     /// <param name="relation">0: equal; 1: not equal.</param>
     private static byte[] Compare(int relation, byte[] value) =>

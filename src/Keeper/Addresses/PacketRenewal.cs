@@ -37,7 +37,8 @@ internal sealed class PacketRenewal : IDisposable
             socket = new Socket(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
             socket.SetRawSocketOption(SocketLevel, MarkOption, BitConverter.GetBytes(mark));
             socket.Bind(new LinkEndPoint(protocol: 0, GuardTable.Loopback));
-            if (filter.Commit(GuardTable.Transaction(table.Renewals(mark))) is not 0 and var errno) throw new ResourceException(Posix.Describe(errno));
+            if (filter.Commit(GuardTable.Transaction(table.Renewals(mark))) is not 0 and var errno)
+                throw new ResourceException(Posix.Describe(errno));
             return new PacketRenewal(filter, table, socket);
         }
         catch (Exception e) when (e is SocketException or ResourceException)
@@ -63,7 +64,8 @@ internal sealed class PacketRenewal : IDisposable
     }
 
     /// <summary>Returns a ticket that the kernel already has; null if its frame has not arrived or it has expired.</summary>
-    public int? TryIssue() => Send(++_ticket, RenewalFrames.Issue) && _filter.Remaining(_table.TicketQuestion(_ticket)) is not null ? _ticket : null;
+    public int? TryIssue() =>
+        Send(++_ticket, RenewalFrames.Issue) && _filter.Remaining(_table.TicketQuestion(_ticket)) is not null ? _ticket : null;
 
     /// <summary>Restarts the lease with the timeout of this step, and checks that the kernel has done so.</summary>
     public bool TryRedeem(int ticket, int step)

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>The frames that renew a guard table from the packet path, and the timeouts that they can select.</summary>
-/// <remarks>The source address of a frame is its ticket. The target address is a step: <see cref="Issue"/>, or one of the timeouts.</remarks>
+/// <remarks>A frame's source address is its ticket. Its target address is a step: <see cref="Issue"/>, or one of the timeouts.</remarks>
 internal static class RenewalFrames
 {
     /// <summary>How long a ticket is valid, and so the longest delay after which a renewal still takes effect.</summary>
@@ -21,7 +21,8 @@ internal static class RenewalFrames
     public static IReadOnlyList<int> Timeouts { get; } = [.. Ladder()];
 
     /// <summary>The step with the longest timeout within this limit; null if all are longer.</summary>
-    public static int? StepWithin(long milliseconds) => Timeouts.Count(timeout => timeout <= milliseconds) is > 0 and var step ? step : null;
+    public static int? StepWithin(long milliseconds) =>
+        Timeouts.Count(timeout => timeout <= milliseconds) is > 0 and var step ? step : null;
 
     /// <summary>A ticket or a step as an address that never leaves a host: in 127.0.0.0/8, or in the discard prefix 100::/64.</summary>
     public static byte[] Address(int bytes, int number)

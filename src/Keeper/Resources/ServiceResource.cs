@@ -102,7 +102,7 @@ internal sealed class ServiceResource : IResource
         try
         {
             _output = _open();
-            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding the unit of an adopted service");   // the next check waits for it
+            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");   // the next check waits for it
         }
         catch (ResourceException e)
         {
@@ -190,21 +190,7 @@ internal sealed class ServiceResource : IResource
     private async Task<bool> RemainsEndAsync(Func<bool> isOver)
     {
         var hadFamily = await _family.EndAsync(asks: !isOver(), isOver, () => { });
-        return await UnitEndsAsync(isOver) || hadFamily;
-    }
-
-    /// <summary>Systemd calls a unit stopped or failed while something of it still runs that it could not kill, or was told to leave alone. False: nothing does.</summary>
-    private async Task<bool> UnitEndsAsync(Func<bool> isOver)
-    {
-        List<ControlGroup> groups = [.. _units.Groups.Where(static group => group.HasSomebody)];
-        ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalTerminate);
-        while (groups.Exists(static group => group.HasSomebody))
-        {
-            if (isOver()) ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalKill);
-            await Task.Delay(KillAgain);
-        }
-
-        return groups.Count > 0;
+        return await _units.EndRemainsAsync(isOver) || hadFamily;
     }
 
     public void LetGo()
@@ -303,7 +289,8 @@ internal sealed class ServiceResource : IResource
 
         if (hasEnded && WasCutShort(await stopping, isOver)) return false;
         var answer = hasEnded
-            ? await _service.ConfirmStopAsync(new StopAttempt(await stopping, isOver, _ranBeforeStart), () => AskAsync(CancellationToken.None))
+            ? await _service.ConfirmStopAsync(
+                new StopAttempt(await stopping, isOver, _ranBeforeStart), () => AskAsync(CancellationToken.None))
             : new ServiceAnswer(ServiceState.Running, "does not stop");
         if (answer.State == ServiceState.Stopped)
         {

@@ -10,12 +10,14 @@ namespace Membership.Keeper.Resources;
 internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, string Code, string Status)
 {
     /// <summary>Programs that run the command given in their arguments.</summary>
-    private static readonly string[] Wrappers = ["sh", "bash", "dash", "env", "sudo", "su", "runuser", "setpriv", "timeout", "nice", "flock"];
+    private static readonly string[] Wrappers =
+        ["sh", "bash", "dash", "env", "sudo", "su", "runuser", "setpriv", "timeout", "nice", "flock"];
 
     /// <summary>Clients of managers that run a workload outside the cgroup of the caller.</summary>
     private static readonly string[] Clients =
     [
-        "docker", "docker-compose", "podman", "podman-compose", "nerdctl", "ctr", "crictl", "kubectl", "lxc", "lxc-start", "lxc-stop", "incus",
+        "docker", "docker-compose", "podman", "podman-compose", "nerdctl", "ctr", "crictl", "kubectl",
+        "lxc", "lxc-start", "lxc-stop", "incus",
         "virsh", "qm", "pct", "xl", "VBoxManage", "vboxmanage", "vmrun", "machinectl", "systemctl", "systemd-run", "supervisorctl",
     ];
 
@@ -31,7 +33,8 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
     public bool OnlySignals => Program == "kill" && Line.Contains("MAINPID", StringComparison.Ordinal);
 
     /// <summary>The result, to follow the name of the setting in a sentence.</summary>
-    public string Outcome => !HasRun ? "has not run" : Code == "exited" ? $"failed with exit code {Status}" : $"was killed by signal {Status}";
+    public string Outcome =>
+        !HasRun ? "has not run" : Code == "exited" ? $"failed with exit code {Status}" : $"was killed by signal {Status}";
 
     private string Program => Words.FirstOrDefault() ?? "";
 
@@ -47,7 +50,8 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
     ];
 
     [GeneratedRegex(
-        @"^(?<setting>Exec\w+)=\{ path=.*? ; argv\[\]=(?<line>.*?) ; ignore_errors=(?<ignores>\w+) ; .*? ; code=(?<code>\S+) ; status=(?<status>\d+)",
+        @"^(?<setting>Exec\w+)=\{ path=.*? ; argv\[\]=(?<line>.*?) ; "
+            + @"ignore_errors=(?<ignores>\w+) ; .*? ; code=(?<code>\S+) ; status=(?<status>\d+)",
         RegexOptions.Multiline | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
     private static partial Regex Shown();
 }

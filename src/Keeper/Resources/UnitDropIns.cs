@@ -109,7 +109,8 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
                 await File.WriteAllTextAsync(path, text);
                 isChanged = true;
             }
-            else isChanged |= properties.ContainsKey("Id") && !properties.GetValueOrDefault("DropInPaths", "").Contains(_name, StringComparison.Ordinal);
+            else isChanged |= properties.ContainsKey("Id")
+                && !properties.GetValueOrDefault("DropInPaths", "").Contains(_name, StringComparison.Ordinal);
         }
 
         return isChanged;
@@ -121,13 +122,13 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         [
             .. units.Select(order.PathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
                 $"unit {path[0]} cannot be ordered before {Daemon}, because it starts after it ({string.Join(" after ", path)}). "
-                + "At a shutdown systemd stops it before the cluster does, outside the order of the resources. Remove that After= from the unit"),
+                + "At a shutdown systemd stops it before the cluster does, out of order. Remove that After= from the unit"),
         ];
         foreach (var warning in warnings.Except(_unordered)) log.Say(warning);
         _unordered = warnings;
     }
 
-    /// <param name="hasOrder">False for a unit that starts after the daemon. The order would be a cycle, and systemd would drop one of its jobs.</param>
+    /// <param name="hasOrder">False for a unit that starts after the daemon. systemd would drop a job of the resulting cycle.</param>
     private static string TextFor(string unit, bool hasOrder)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"

@@ -27,11 +27,13 @@ internal sealed class UnitOrder
             foreach (var (unit, properties) in level.Zip(UnitText.Read(text, level.Count)))
             {
                 if (!properties.ContainsKey("Id")) return null;
-                order._after[unit] = [.. properties.GetValueOrDefault("After", "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Unquote)];
+                order._after[unit] =
+                    [.. properties.GetValueOrDefault("After", "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Unquote)];
             }
 
             var skipped = EarlyBoot.Intersect(order._after[other]);
-            level = [.. level.Where(unit => unit != other).SelectMany(unit => order._after[unit]).Except(order._after.Keys).Except(skipped)];
+            level = [.. level.Where(unit => unit != other)
+                .SelectMany(unit => order._after[unit]).Except(order._after.Keys).Except(skipped)];
         }
 
         return order;
@@ -51,5 +53,6 @@ internal sealed class UnitOrder
     }
 
     /// <summary>systemctl quotes a name that contains a backslash, and doubles the backslash.</summary>
-    private static string Unquote(string name) => name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name;
+    private static string Unquote(string name) =>
+        name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name;
 }

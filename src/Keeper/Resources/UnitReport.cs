@@ -25,7 +25,9 @@ internal sealed class UnitReport
     {
         _values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
             .DistinctBy(static pair => pair[0]).ToDictionary(static pair => pair[0], static pair => pair[1]);
-        (_start, _stop, _cleanup) = (UnitCommand.Read(text, "ExecStart"), UnitCommand.Read(text, "ExecStop"), UnitCommand.Read(text, "ExecStopPost"));
+        _start = UnitCommand.Read(text, "ExecStart");
+        _stop = UnitCommand.Read(text, "ExecStop");
+        _cleanup = UnitCommand.Read(text, "ExecStopPost");
     }
 
     public string State => Text("ActiveState");

@@ -7,21 +7,21 @@ namespace Membership.Keeper.Resources;
 /// <summary>Forces the systemd units of one resource to end without losing their stop commands, and checks that they have ended.</summary>
 /// <remarks>
 /// systemd skips <c>ExecStop=</c> when the main process is killed before the stop begins, and <c>systemctl kill</c> also hits a running
-/// <c>ExecStop=</c>. So such a unit is paused first, and killed once its stop has begun. One caller at a time, except for <see cref="Halt"/>.
+/// <c>ExecStop=</c>. So such a unit is paused first, and killed once its stop has begun.
+/// One caller at a time, except for <see cref="Halt"/>.
 /// </remarks>
 /// <param name="ask">Runs a command for its output; null if it failed or did not answer.</param>
 internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> ask)
 {
     private const long NanosecondsPerMicrosecond = 1000;
 
+    private static readonly TimeSpan KillAgain = TimeSpan.FromMilliseconds(50);
+
     /// <summary>Orders <see cref="Halt"/> and the signal that resumes a stop command.</summary>
     private readonly Lock _gate = new();
     private readonly HashSet<string> _interrupted = [];
     private ImmutableDictionary<string, UnitReport?> _units = ImmutableDictionary<string, UnitReport?>.Empty;   // with the latest report
     private long _since;
-
-    /// <summary>The cgroups of the units, as far as they are known.</summary>
-    public IEnumerable<ControlGroup> Groups => _units.Values.Select(GroupOf).OfType<ControlGroup>();
 
     /// <summary>The resource starts now: earlier failures of its units are not its own.</summary>
     public void Begin() => _since = LeasePage.Now / NanosecondsPerMicrosecond;
@@ -33,7 +33,8 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
     public async Task<UnitReport?> LearnAsync(string unit, CancellationToken cancellationToken)
     {
         Add(unit);
-        if (await ask(UnitReport.Query(unit), cancellationToken) is not { } text || new UnitReport(text) is not { State.Length: > 0 } report) return null;
+        if (await ask(UnitReport.Query(unit), cancellationToken) is not { } text) return null;
+        if (new UnitReport(text) is not { State.Length: > 0 } report) return null;
         _units = _units.SetItem(unit, report);
         return report;
     }
@@ -74,9 +75,23 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
             Signal(report, processes, isSpared);
             if (report.IsDown) continue;
             if (!isSpared) await SignalAsync(unit, "all", "SIGKILL");
-            else if (report.IsStopping && report.MainProcess != 0) await SignalAsync(unit, "main", "SIGKILL");   // it may have left the cgroup
+            else if (report.IsStopping && report.MainProcess != 0) await SignalAsync(unit, "main", "SIGKILL");   // wherever it runs
             else if (GroupOf(report) is null && report is { State: "active", HasJob: false }) await SignalAsync(unit, "all", "SIGSTOP");
         }
+    }
+
+    /// <summary>Systemd calls a unit stopped or failed while something of it still runs that it could not kill, or was told to leave alone. False: nothing does.</summary>
+    public async Task<bool> EndRemainsAsync(Func<bool> isOver)
+    {
+        List<ControlGroup> groups = [.. _units.Values.Select(GroupOf).OfType<ControlGroup>().Where(static group => group.HasSomebody)];
+        ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalTerminate);
+        while (groups.Exists(static group => group.HasSomebody))
+        {
+            if (isOver()) ProcessFamily.Signal(groups.SelectMany(static group => group.Keys()), Posix.SignalKill);
+            await Task.Delay(KillAgain);
+        }
+
+        return groups.Count > 0;
     }
 
     /// <summary>Why the units do not count as stopped, as a sentence; null if they do.</summary>
@@ -88,7 +103,7 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
             if (!report.IsDown) return $"unit {unit} is still {report.State}";
             if (report.Doubt(_since, _interrupted.Contains(unit)) is { } doubt)
             {
-                return $"the workload of unit {unit} may still run: {doubt}. End the workload by hand, then run: systemctl reset-failed {unit}";
+                return $"the workload of unit {unit} may still run: {doubt}. End it by hand, then run: systemctl reset-failed {unit}";
             }
         }
 

@@ -25,7 +25,7 @@ internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>
         return at < 0 ? null : FirstPassed + at;
     }
 
-    /// <summary>Whether it is kept from now on; null if systemd has not answered. systemd does not report a refusal, so it is asked.</summary>
+    /// <summary>Whether it is kept from now on; null if systemd has not answered. It reports no refusal, so it is asked.</summary>
     public Task<bool?> KeepAsync(int descriptor) => SendAsync($"FDSTORE=1\nFDNAME={Name}\nFDPOLL=0", [descriptor], 1);
 
     /// <summary>True: it is not kept any more.</summary>

@@ -137,14 +137,16 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
             var (time, grace) = (armed.Time, WatchdogTimeout.Grace(armed));
             if ((grace is null || grace < WatchdogProof.TimeMin) && !armed.Traits.IsEndless)
             {
-                if (_isKept is not false && !await store.ReleaseAsync()) throw new ResourceException($"{device} stays armed: systemd has not released it yet");
+                if (_isKept is not false && !await store.ReleaseAsync())
+                    throw new ResourceException($"{device} stays armed: systemd has not released it yet");
                 Disarm();   // it would reset the machine while a keeper is started anew
                 return (new KeeperEvent.Guarded(0, $"{device} ({armed.Traits.Identity}) is not used: it cannot wait for {WatchdogProof.TimeMin.TotalSeconds} s, as a keeper that is started anew may need"), true);
             }
 
             var (objection, isFinal) = await ObjectionAsync(armed, grace, order.IsTrusted);
             Remember(device, objection is null);
-            return (new KeeperEvent.Guarded(objection is null ? MillisecondsOf(time) : 0, WatchdogProof.Describe(device, armed.Traits, time, objection)), isFinal);
+            var description = WatchdogProof.Describe(device, armed.Traits, time, objection);
+            return (new KeeperEvent.Guarded(objection is null ? MillisecondsOf(time) : 0, description), isFinal);
         }
         catch (ResourceException e)
         {
@@ -177,7 +179,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
     {
         if (armed.Traits.IsEndless) return $"{_device} is fed until this machine is started anew: its driver never stops it (nowayout)";
         if (!_isClean()) return $"{_device} stays armed until nothing is left here that must never run twice";
-        if (_isKept is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd does not say that it has let it go";
+        if (_isKept is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd has not released it yet";
         Disarm();
         return null;
     }
