@@ -210,6 +210,36 @@ public sealed class PacemakerFenceImportTests : IDisposable
         Assert.Contains(notes, static note => note.Text.EndsWith("has no such parameter: rechecks", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Shuffled_statements_never_throw_and_never_show_a_secret()
+    {
+        string[] words =
+        [
+            "\n" + Mapped, "\n" + Pdu, Second, "\nprimitive b stonith:external/ipmi", "\nprimitive c @t",
+            "\nrsc_template t stonith:fence_ipmilan", "\nfencing_topology", "\nnode", "\nproperty", "\nlocation l pdu", "\nclone k",
+            "\ngroup", "pdu", "pdu,pdu2", "n1:", "n2", "1:", "-inf:", "pattern:", "attr:", "params", "meta", "op", "rule", "port=n1",
+            "port=", "password=geheim", "pcmk_host_list=n1", "pcmk_host_map=:;=", "pcmk_host_argument=none", "delay=9999999h",
+            "power_wait=1", "stonith-timeout=0", "=", "\\\n", "\"a b\"", "#", "@", "$id=",
+        ];
+        var random = new Random(1);
+        var cluster = new Import.ImportedConfiguration
+        {
+            Cluster = "c",
+            Source = "",
+            OldKey = "",
+            Quorum = [],
+            Nodes = [new(1, "n1", [], 1), new(2, "n2", [], 1)],
+        };
+        for (var round = 0; round < 5000; round++)
+        {
+            var (text, notes) = (string.Join(' ', random.GetItems(words, random.Next(1, 12))), new List<Import.ImportNote>());
+
+            var imported = Import.Corosync.PacemakerPower.AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
+
+            Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
+        }
+    }
+
     private async Task<MbrRun> ImportAsync(string pacemaker, string nodes = Named, params string[] more)
     {
         await File.WriteAllTextAsync(_scratch["corosync.conf"],

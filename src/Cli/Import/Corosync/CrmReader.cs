@@ -39,6 +39,9 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
     {
         switch (words)
         {
+            case [var kind, .. var rest] when Names(kind, rest).Any(IsSetting):
+                Refuse(at(""), $"{kind}: a setting stands in place of a name; correct the line");
+                break;
             case [] or ["commit"]:
                 break;
             case ["primitive", var name, var agent, .. var rest]:
@@ -74,6 +77,19 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
                 break;
         }
     }
+
+    // The words of a statement that notes will quote. A misplaced setting among them may be a password.
+    private static IEnumerable<string> Names(string kind, List<string> words) => kind switch
+    {
+        "primitive" or "rsc_template" => words.Take(2),
+        "group" or "clone" or "ms" or "master" => words.Take(1),
+        "node" => words.Take(words is [[.., ':'] or ['$', ..], ..] ? 2 : 1),
+        "fencing_topology" or "fencing-topology" => words.Where(static word => !word.Contains(':', StringComparison.Ordinal)),
+        _ => [],
+    };
+
+    private static bool IsSetting(string word) =>
+        word.Contains('=', StringComparison.Ordinal) && !word.StartsWith("$id=", StringComparison.Ordinal);
 
     private void ReadPrimitive(Func<string, OriginalLine> at, string name, string agent, List<string> words)
     {
