@@ -111,7 +111,7 @@ public sealed record PowerDevice(string Agent, IReadOnlyDictionary<string, strin
     /// <summary>Names of those <see cref="Parameters"/> whose values are masked in the agent's output.</summary>
     public IReadOnlyList<string>? SecretParameters { get; init; }
 
-    /// <summary>Names of those <see cref="Parameters"/> that are left out of a status query, because they would falsify the answer.</summary>
+    /// <summary>Names of those <see cref="Parameters"/> that would falsify a status query, and are left out of it.</summary>
     public IReadOnlyList<string>? NotForStatus { get; init; }
 
     /// <summary>Why the agent must not be run, so that the device's state is always unknown; null for a usable device.</summary>

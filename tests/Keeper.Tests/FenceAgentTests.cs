@@ -40,7 +40,8 @@ public class FenceAgentTests
     [Theory]
     [InlineData("echo Status: OFF; exit 2", PowerState.Off, "agent says off")]
     [InlineData("echo Status: ON", PowerState.On, "agent says on")]
-    [InlineData("exit 2", PowerState.Unknown, "did not print the line \"Status: OFF\", which is required: its status ended with exit code 2")]
+    [InlineData("exit 2", PowerState.Unknown,
+        "did not print the line \"Status: OFF\", which is required: its status ended with exit code 2")]
     [InlineData("exit 0", PowerState.On, "printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
     [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": off needs exit code 2")]
     [InlineData($"echo Connection refused\n{Warning}\nexit 1", PowerState.Unknown, "exit code 1 and said: Connection refused")]
@@ -48,7 +49,8 @@ public class FenceAgentTests
     {
         await using var keeper = await KeeperRun.StartAsync();
         // Masking must not hide the status line from the keeper.
-        var device = Device(await AgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = state == PowerState.Off ? ["community"] : [] };
+        string[] secrets = state == PowerState.Off ? ["community"] : [];
+        var device = Device(await AgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = secrets };
 
         var answer = await RunAsync(keeper, PowerAction.Status, device);
 
@@ -78,10 +80,12 @@ public class FenceAgentTests
             echo Status: ON
             """);
 
-        var answer = await RunAsync(keeper, PowerAction.Off, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
+        var answer = await RunAsync(
+            keeper, PowerAction.Off, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
 
         Assert.Equal(PowerState.On, answer.State);
-        Assert.Equal(["action=status", "network-fencing=1", "action=off", "action=status"], await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
+        Assert.Equal(
+            ["action=status", "network-fencing=1", "action=off", "action=status"], await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
     }
 
     [Fact]
@@ -96,7 +100,8 @@ public class FenceAgentTests
         Assert.False(File.Exists($"{keeper.Directory}/ran"));
     }
 
-    private static Task<string> AgentAsync(KeeperRun keeper, string script, string name = "agent") => keeper.WriteAsync(name, $"#!/bin/sh\n{script}\n");
+    private static Task<string> AgentAsync(KeeperRun keeper, string script, string name = "agent") =>
+        keeper.WriteAsync(name, $"#!/bin/sh\n{script}\n");
 
     private static PowerDevice Device(string agent, params (string Name, string Value)[] parameters) =>
         new(agent, parameters.ToDictionary(static each => each.Name, static each => each.Value), null, 20_000);

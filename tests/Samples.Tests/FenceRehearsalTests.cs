@@ -9,7 +9,8 @@ namespace Membership.Samples.Tests;
 public sealed partial class FenceRehearsalTests : IDisposable
 {
     /// <summary>Ends the daemons however the commands end. Only jobs of this shell are signalled.</summary>
-    private const string Cleanup = "trap 'for job in $(jobs -p); do kill -KILL $job 2>/dev/null || true; done; wait' EXIT; trap 'exit 1' TERM\n";
+    private const string Cleanup =
+        "trap 'for job in $(jobs -p); do kill -KILL $job 2>/dev/null || true; done; wait' EXIT; trap 'exit 1' TERM\n";
 
     private const int LimitSeconds = 180;
 
@@ -24,8 +25,10 @@ public sealed partial class FenceRehearsalTests : IDisposable
         File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
         var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
         var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // other runs may be under way
-        var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value)).Replace("127.0.77.", network, StringComparison.Ordinal);
-        var path = $"{Path.GetDirectoryName(DaemonProgram.Cli)}:{Path.GetDirectoryName(DaemonProgram.Daemon)}:{Environment.GetEnvironmentVariable("PATH")}";
+        var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value))
+            .Replace("127.0.77.", network, StringComparison.Ordinal);
+        var path = $"{Path.GetDirectoryName(DaemonProgram.Cli)}:{Path.GetDirectoryName(DaemonProgram.Daemon)}:"
+            + Environment.GetEnvironmentVariable("PATH");
 
         var (code, output, error) = Command.Execute(
             "env", TimeSpan.FromSeconds(2 * LimitSeconds), "-C", _folder, $"PATH={path}", $"DOTNET_ROOT={DaemonProgram.DotnetRoot}",

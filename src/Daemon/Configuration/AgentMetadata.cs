@@ -35,7 +35,8 @@ internal sealed record AgentMetadata(IReadOnlyList<AgentParameter> Parameters, I
             while (reader.Read())
             {
                 if (reader.NodeType != XmlNodeType.Element) continue;
-                if (reader.Name == "content" && parameters.Count > 0) parameters[^1] = parameters[^1] with { Default = reader.GetAttribute("default") ?? "" };
+                if (reader.Name == "content" && parameters.Count > 0)
+                    parameters[^1] = parameters[^1] with { Default = reader.GetAttribute("default") ?? "" };
                 if (reader.GetAttribute("name") is not { Length: > 0 } name) continue;
                 // An older name is there a second time for itself, required like the newer one.
                 if (reader.Name == "parameter") parameters.Add(new AgentParameter(name, reader.GetAttribute("required") == "1" && reader.GetAttribute("deprecated") != "1", reader.GetAttribute("obsoletes") ?? ""));

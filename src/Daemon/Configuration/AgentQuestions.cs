@@ -44,7 +44,7 @@ internal static class AgentQuestions
             using var process = begun;
             return await ReadAsync(process, timeout, limit.Token);
         }
-        catch (Exception cannot) when (cannot is Win32Exception or IOException or AggregateException)   // the last: its children could not be killed
+        catch (Exception cannot) when (cannot is Win32Exception or IOException or AggregateException)   // the last: from Kill
         {
             return new AgentAnswer(true, null, $"cannot be started: {cannot.Message}");
         }

@@ -160,7 +160,7 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
     /// <summary>The longest that an order to its devices may take: those of one level work side by side, the levels one after the other.</summary>
     public TimeSpan OffWithin => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
-    /// <summary>Whether it stays off after fencing. <c>after: off</c> on any device applies to the node, whichever level fences it.</summary>
+    /// <summary>Whether it stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
     public bool StaysOff => Fence.Any(static level => level.Any(static device => device.StaysOff));
 
     /// <summary>What resets it when its keeper does not feed it any more; null: nothing.</summary>

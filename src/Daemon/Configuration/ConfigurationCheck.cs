@@ -30,7 +30,9 @@ internal static class ConfigurationCheck
         var isError = FenceReview.Of(configuration, agents, FenceReview.IsExposed(file))
             .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.In(file));
         return new ConfigurationResult(
-            isError.Contains(true) ? null : result.Configuration, [.. result.Mistakes, .. isError[true]], [.. result.Warnings, .. isError[false]]);
+            isError.Contains(true) ? null : result.Configuration,
+            [.. result.Mistakes, .. isError[true]],
+            [.. result.Warnings, .. isError[false]]);
     }
 
     /// <summary>Reads the configuration of a daemon that runs. That the file cannot be read is a mistake like others.</summary>

@@ -7,7 +7,7 @@ internal sealed partial class ConfigurationReader
     private static readonly (string Action, string Otherwise)[] NeededActions =
         [("off", "cannot switch a machine off"), ("status", "cannot say whether the machine is off, so that nobody could rely on it")];
 
-    /// <summary>Parameters that locate a program which the agent always runs, with the Debian package that fence-agents does not pull in.</summary>
+    /// <summary>Parameters that locate a program which the agent always runs, and its Debian package.</summary>
     private static readonly (string Parameter, string Package)[] HelperPrograms =
         [("ipmitool_path", "ipmitool"), ("snmpwalk_path", "snmp"), ("amttool_path", "amtterm"), ("powerman_path", "powerman")];
 
@@ -56,8 +56,9 @@ internal sealed partial class ConfigurationReader
                 + "Delete it, or name the parameter that it is for: secret_files: { PARAMETER: FILE }.");
         }
 
-        string Remedy(string name) =>
-            NearestKey.Of(name, known) is { } nearest ? $"Did you mean {nearest}?" : $"Its parameters: {Printable.Text(device.Agent)} -o metadata";
+        string Remedy(string name) => NearestKey.Of(name, known) is { } nearest
+            ? $"Did you mean {nearest}?"
+            : $"Its parameters: {Printable.Text(device.Agent)} -o metadata";
     }
 
     private static void CheckRequiredParameters(MapBinder map, FenceDevice device, AgentMetadata metadata)

@@ -96,7 +96,8 @@ internal sealed partial class ConfigurationReader
         SortedDictionary<string, string> files = new(StringComparer.Ordinal);
         foreach (var name in names.Distinct())
         {
-            var isRefused = FenceAgents.FalseOffCase(name) is not null || (RefusedParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
+            var isRefused = FenceAgents.FalseOffCase(name) is not null
+                || (RefusedParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
             var isRepeated = device.Provides(name) || files.Keys.Any(other => FenceAgents.IsSameParameter(other, name));
             if (!IsParameterName(name)) entries.Add(name, NoParameterName);
             else if (isRefused) entries.Add(name, "is not a secret, and cannot be set for a fence device. Delete it.");
@@ -106,7 +107,8 @@ internal sealed partial class ConfigurationReader
         return files;
     }
 
-    private static bool IsParameterName(string name) => name.Length > 0 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
+    private static bool IsParameterName(string name) =>
+        name.Length > 0 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
 
     private static string ReadAgent(MapBinder map)
     {

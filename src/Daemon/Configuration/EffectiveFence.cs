@@ -19,7 +19,8 @@ internal static class EffectiveFence
         ["agent"] = device.Agent,
         ["parameters"] = new JsonObject(device.Parameters.Select(static each => new KeyValuePair<string, JsonNode?>(each.Key, Shown(each.Key, each.Value)))),
         ["secret_file"] = device.SecretFile,
-        ["secret_files"] = new JsonObject(device.SecretFiles.Select(static each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value))),
+        ["secret_files"] = new JsonObject(
+            device.SecretFiles.Select(static each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value))),
         ["off_within_ms"] = device.OffWithin.TotalMilliseconds,
         ["after"] = device.StaysOff ? "off" : "on",
     })]))]);
@@ -31,7 +32,8 @@ internal static class EffectiveFence
     {
         var parameters = string.Concat(device.Parameters.Select(static each => $" {Printable.Text(each.Key)}={Printable.Value(Shown(each.Key, each.Value))}"));
         var secret = device.SecretFile is { } file ? $" secret_file {Printable.Value(file)}" : "";
-        secret += string.Concat(device.SecretFiles.Select(static each => $" secret_files.{Printable.Text(each.Key)} {Printable.Value(each.Value)}"));
+        secret += string.Concat(
+            device.SecretFiles.Select(static each => $" secret_files.{Printable.Text(each.Key)} {Printable.Value(each.Value)}"));
         return $"{Printable.Text(device.Agent)}{parameters}{secret} off_within {Units.Text(device.OffWithin)} after {(device.StaysOff ? "off" : "on")}";
     }
 

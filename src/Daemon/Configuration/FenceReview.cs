@@ -37,14 +37,16 @@ internal static class FenceReview
     /// <param name="configuration">Has the devices.</param>
     /// <param name="agents">The answers of the agents; an agent without an entry has not answered yet.</param>
     /// <param name="isFileExposed">Users other than its owner may read the configuration file.</param>
-    public static IEnumerable<FenceFinding> Of(ClusterConfiguration configuration, IReadOnlyDictionary<string, AgentAnswer> agents, bool isFileExposed)
+    public static IEnumerable<FenceFinding> Of(
+        ClusterConfiguration configuration, IReadOnlyDictionary<string, AgentAnswer> agents, bool isFileExposed)
     {
         var isPair = configuration.Quorum is { Mode: QuorumMode.TwoNode, Witness: null };
         foreach (var node in configuration.Nodes)
         {
             foreach (var (level, device) in node.Fence.SelectMany(static level => level.Select(device => (level, device))))
             {
-                if (agents.TryGetValue(device.Agent, out var answer) && Timeout(node, level, device, answer.Metadata, isPair) is { } timeout)
+                if (agents.TryGetValue(device.Agent, out var answer)
+                    && Timeout(node, level, device, answer.Metadata, isPair) is { } timeout)
                     yield return timeout;
                 foreach (var finding in FalseOffs(node, device)) yield return finding;
                 if (isFileExposed && ExposedSecrets(node, device) is { } secrets) yield return secrets;
@@ -70,9 +72,10 @@ internal static class FenceReview
     /// <summary>The sentence that names the value to set.</summary>
     public static string TimeoutRemedy(PowerOffTime time) => time.Minimum > PowerOffTime.OffWithinMax
         ? $"Set off_within: {Seconds(PowerOffTime.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
-        : $"Set off_within: {Seconds(time.Recommended < PowerOffTime.OffWithinMax ? time.Recommended : PowerOffTime.OffWithinMax)} for this device.";
+        : $"Set off_within: {Seconds(new[] { time.Recommended, PowerOffTime.OffWithinMax }.Min())} for this device.";
 
-    private static FenceFinding? Timeout(NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, AgentMetadata? metadata, bool isPair)
+    private static FenceFinding? Timeout(
+        NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, AgentMetadata? metadata, bool isPair)
     {
         var outlets = level.Count(other => Address(other) == Address(device));   // the keeper switches these one after the other
         var agent = Printable.Text(Path.GetFileName(device.Agent));
@@ -107,7 +110,8 @@ internal static class FenceReview
         string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret).Select(static name => Printable.Text(name))];
         return names.Length == 0 ? null : new FenceFinding(
             FenceRisk.ExposedSecret, node, device, $"has the secret {Names.Of(names)} in a configuration file that other users can read",
-            $"Write each secret alone into a file of mode 0600, and name it: secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
+            "Write each secret alone into a file of mode 0600, and name it: "
+            + $"secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
     }
 
     private static FenceFinding? After(NodeConfiguration node) =>

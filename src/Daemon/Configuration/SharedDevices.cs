@@ -50,11 +50,13 @@ internal static class SharedDevices
         }
 
         // The agent is left out: one BMC or PDU can be reached over several protocols.
-        return string.Join('\n', Lines(parameters.Where(static each => !AccessParameters.Contains(each.Name) && !FenceAgents.IsSecret(each.Name))));
+        parameters.RemoveAll(static each => AccessParameters.Contains(each.Name) || FenceAgents.IsSecret(each.Name));
+        return string.Join('\n', Lines(parameters));
     }
 
     private static IEnumerable<string> Lines(IEnumerable<(string Name, string Value)> parameters) => parameters
-        .Select(static each => $"{each.Name}={(each.Name == "ip" ? each.Value.ToUpperInvariant() : each.Value)}").Order(StringComparer.Ordinal);
+        .Select(static each => $"{each.Name}={(each.Name == "ip" ? each.Value.ToUpperInvariant() : each.Value)}")
+        .Order(StringComparer.Ordinal);
 
     private static string CurrentName(string parameter) => FenceAgents.Normalize(parameter) switch
     {

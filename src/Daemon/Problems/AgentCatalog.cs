@@ -29,7 +29,8 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
     /// <summary>The answers so far; starts the queries that are due. Rethrows the exception of a query that failed.</summary>
     public IReadOnlyDictionary<string, AgentAnswer> Take(ClusterConfiguration configuration)
     {
-        var agents = configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).Select(static device => device.Agent);
+        var agents = configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level)
+            .Select(static device => device.Agent);
         lock (_gate)
         {
             foreach (var agent in agents.Distinct())

@@ -16,8 +16,8 @@ internal static class FenceSetupProblems
             if (!facts.LatePowerOffs.TryGetValue(node.Name, out var took) || took <= node.OffWithin) continue;
             yield return new Problem(
                 ProblemKind.FenceTimeout, node.Name,
-                $"A fence device of {node.Name} was slower than its limit of {Units.Text(node.OffWithin)}: {node.Name} was still on at the end "
-                + $"of a fencing attempt, and was found off {(long)Math.Ceiling(took.TotalSeconds)}s after its start.",
+                $"A fence device of {node.Name} was slower than its limit of {Units.Text(node.OffWithin)}: {node.Name} was still on "
+                + $"at the end of a fencing attempt, and was found off {(long)Math.Ceiling(took.TotalSeconds)}s after its start.",
                 FenceReview.TimeoutRemedy(PowerOffTime.Usual with { Switch = took }))
             { IsOwn = true };
         }

@@ -11,7 +11,7 @@ internal sealed class LatePowerOffs(TimeProvider time)
     private readonly Dictionary<string, Attempt> _unconfirmed = [];
     private readonly Dictionary<string, TimeSpan> _late = [];
 
-    /// <summary>By node name: from the start of the attempt until the node was found off. A later attempt that is in time clears it.</summary>
+    /// <summary>By node name: from the start of the attempt until the node was found off. A timely attempt clears it.</summary>
     public IReadOnlyDictionary<string, TimeSpan> All
     {
         get
@@ -29,12 +29,14 @@ internal sealed class LatePowerOffs(TimeProvider time)
         lock (_gate)
         {
             var node = order.Node;
-            if (_unconfirmed.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > PowerOffTime.OffWithinMax) _unconfirmed.Remove(node);
+            if (_unconfirmed.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > PowerOffTime.OffWithinMax)
+                _unconfirmed.Remove(node);
             if (order.Action == PowerAction.On) _unconfirmed.Remove(node);
             else if (report.State == PowerState.Off) NoteOff(order);
             else if (order.Action == PowerAction.Off && report is { State: PowerState.On, Silent: null })
             {
-                var limitMs = order.Levels.SelectMany(static level => level).Select(static device => device.TimeoutMs).DefaultIfEmpty().Min();
+                var limitMs = order.Levels.SelectMany(static level => level)
+                    .Select(static device => device.TimeoutMs).DefaultIfEmpty().Min();
                 _unconfirmed.TryAdd(node, new Attempt(sent, time.GetElapsedTime(sent).TotalMilliseconds * 2 >= limitMs));
             }
         }

@@ -28,7 +28,8 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
     /// <summary>In one pass and longest first, because one secret may contain another.</summary>
     private static string Masked(string text, IEnumerable<string> secrets)
     {
-        var forms = secrets.SelectMany(Forms).Where(static form => form.Length > 0).Distinct().OrderByDescending(static form => form.Length);
+        var forms = secrets.SelectMany(Forms).Where(static form => form.Length > 0).Distinct()
+            .OrderByDescending(static form => form.Length);
         var pattern = string.Join('|', forms.Select(Regex.Escape));
         return pattern.Length == 0 ? text : Regex.Replace(text, pattern, Mask, RegexOptions.CultureInvariant);
     }
@@ -50,7 +51,7 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
         ];
     }
 
-    [GeneratedRegex(@"^[^\S\n]*Status:\s*(?<state>ON|OFF)[^\S\n]*$", RegexOptions.IgnoreCase | RegexOptions.Multiline | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"(?im)^[^\S\n]*Status:\s*(?<state>ON|OFF)[^\S\n]*$", RegexOptions.CultureInvariant)]
     private static partial Regex StatusLine();
 
     /// <summary>The interpreter's format: <c>FILE:LINE: SomeWarning: TEXT</c>, then the indented source line.</summary>

@@ -87,7 +87,8 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
             _answersIn = TimeProvider.System.GetElapsedTime(began);
             if (programs.IsOver) return false;   // it was killed
             // A script with a mistake, or one without its interpreter's files, ends with 2 as well.
-            State = how?.ExitCode == OffCode && output.ReportsOff ? PowerState.Off : how is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
+            State = how?.ExitCode == OffCode && output.ReportsOff ? PowerState.Off
+                : how is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
             Tell(StatusText(how, output));
             return State == PowerState.Unknown && how is not null;
         }
@@ -106,7 +107,8 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         PowerState.Off => "says off",
         PowerState.On when output.ReportsOn => "says on",
         PowerState.On when output.ReportsOff => $"says on by exit code 0, but printed \"Status: OFF\": off needs exit code {OffCode}",
-        PowerState.On => $"says on, but printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffCode}",
+        PowerState.On =>
+            $"says on, but printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffCode}",
         _ when how?.ExitCode == OffCode => $"did not print the line \"Status: OFF\", which is required: its status {Outcome(how, output)}",
         _ => $"does not say whether it gives power: its status {Outcome(how, output)}",
     };
@@ -120,7 +122,8 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         {
             var limit = device.TimeoutMs % 1000 == 0 ? $"{device.TimeoutMs / 1000}s" : $"{device.TimeoutMs}ms";
             var mayNeedCipher = IpmiAgents.Contains(Path.GetFileName(device.Agent)) && !device.Parameters.ContainsKey("cipher");
-            return $"timed out (off_within is {limit}; if the device is only slow, raise it{(mayNeedCipher ? " or set cipher: 3 or 17" : "")})";
+            var remedy = mayNeedCipher ? "raise it or set cipher: 3 or 17" : "raise it";
+            return $"timed out (off_within is {limit}; if the device is only slow, {remedy})";
         }
     }
 

@@ -55,7 +55,8 @@ public sealed partial class FenceReviewTests : IDisposable
     [Fact]
     public async Task An_absurd_timeout_is_reported_without_overflow()
     {
-        var (_, _, problems) = await ReviewAsync(3, $"{{ {Agent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
+        var (_, _, problems) = await ReviewAsync(
+            3, $"{{ {Agent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
 
         Assert.StartsWith("Set off_within: 600s, the maximum", Assert.Single(problems).Next, StringComparison.Ordinal);
     }
@@ -116,9 +117,11 @@ public sealed partial class FenceReviewTests : IDisposable
     [Theory]
     [InlineData("{ agent: fence_ipmilan, ip: bmc }", "{ agent: fence_ipmilan, ip: bmc }", true, true)]
     [InlineData("{ agent: fence_ipmilan, ip: bmc, lanplus: 1 }", "{ agent: fence_redfish, ipaddr: BMC, username: x }", true, true)]
-    [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "[[{ agent: fence_apc, ip: pdu, port: 1 }, { agent: fence_apc, ip: b }]]", true, true)]
+    [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }",
+        "[[{ agent: fence_apc, ip: pdu, port: 1 }, { agent: fence_apc, ip: b }]]", true, true)]
     [InlineData("{ agent: fence_aws, plug: i-1 }", "{ agent: fence_aws, plug: i-1 }", true, true)]
-    [InlineData("[{ agent: fence_virsh, plug: 1 }, { agent: fence_imm, ip: host }]", "[{ agent: fence_virsh }, { agent: fence_imm, ip: host }]", true, false)]
+    [InlineData("[{ agent: fence_virsh, plug: 1 }, { agent: fence_imm, ip: host }]",
+        "[{ agent: fence_virsh }, { agent: fence_imm, ip: host }]", true, false)]
     [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "{ agent: fence_apc, ip: pdu, plug: 2 }", false, false)]
     [InlineData("{ agent: fence_ipmilan, ip: bmc, ipport: 6231 }", "{ agent: fence_ipmilan, ip: bmc, ipport: 6232 }", false, false)]
     [InlineData("{ agent: /a, cuts: power, ip: x, username: 1 }", "{ agent: /a, cuts: power, ip: x, username: 2 }", false, false)]
@@ -203,8 +206,10 @@ public sealed partial class FenceReviewTests : IDisposable
     /// <summary>Writes an agent that has the parameter plug and these others: NAME=DEFAULT, or NAME!=DEFAULT for a required one.</summary>
     private string Agent(string defaults, string name = "agent")
     {
-        var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static each => each.Split('=')).Select(static each =>
-            $"<parameter name='{each[0].TrimEnd('!')}' required='{(each[0].EndsWith('!') ? 1 : 0)}'><content default='{each[1]}'/></parameter>");
+        var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static each => each.Split('=')).Select(static each =>
+                $"<parameter name='{each[0].TrimEnd('!')}' required='{(each[0].EndsWith('!') ? 1 : 0)}'>"
+                + $"<content default='{each[1]}'/></parameter>");
         var path = Path.Combine(_folder, name);
         File.WriteAllText(path, $"""
             #!/bin/sh

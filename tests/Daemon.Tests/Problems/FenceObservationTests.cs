@@ -70,11 +70,13 @@ public sealed class FenceObservationTests
     private static ClusterConfiguration Fenced(int offWithin)
     {
         var device = new FenceDevice("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(offWithin), false);
-        return Plain.Configuration with { Nodes = [.. Plain.Configuration.Nodes.Select(node => node.Name == "n2" ? node with { Fence = [[device]] } : node)] };
+        var nodes = Plain.Configuration.Nodes.Select(node => node.Name == "n2" ? node with { Fence = [[device]] } : node);
+        return Plain.Configuration with { Nodes = [.. nodes] };
     }
 
     private static IEnumerable<Problem> Judge(KeeperPower power, int offWithin) =>
-        Judges.All(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All }).Where(static problem => problem.Id == "fence-timeout:n2");
+        Judges.All(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All })
+            .Where(static problem => problem.Id == "fence-timeout:n2");
 
     /// <summary>Gives an order for n2, which the keeper answers after so many seconds.</summary>
     private async Task AnswerAsync(KeeperPower power, PowerAction action, int seconds, PowerState state)
