@@ -17,7 +17,8 @@ public sealed class CommandTests
         var methods = Product.Load("mbr", "mbr").GetTypes().SelectMany(type => type.GetMethods(Static)).ToList();
         var build = methods.Single(method => method.ReturnType == typeof(RootCommand));
         var arguments = build.GetParameters().Select(parameter =>
-            methods.Single(method => method.ReturnType == parameter.ParameterType && method.GetParameters().Length == 0).Invoke(null, null));
+            methods.Single(method => method.ReturnType == parameter.ParameterType && method.GetParameters().Length == 0)
+                .Invoke(null, null));
 
         Baseline.AssertKept("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // it returns a RootCommand
     }
@@ -65,7 +66,8 @@ public sealed class CommandTests
     ];
 
     private static IEnumerable<string> Describe(Option option) => option.Aliases.Prepend(option.Name)
-        .SelectMany(name => Describe(option.Arity, option.HasDefaultValue ? option.GetDefaultValue() : null).Select(fact => $"{name} {fact}"));
+        .SelectMany(name => Describe(option.Arity, option.HasDefaultValue ? option.GetDefaultValue() : null)
+            .Select(fact => $"{name} {fact}"));
 
     private static IEnumerable<string> Describe(Argument argument) =>
         Describe(argument.Arity, argument.HasDefaultValue ? argument.GetDefaultValue() : null);

@@ -22,7 +22,8 @@ internal sealed class EarlierCluster : IAsyncDisposable
         TarFile.ExtractToDirectory(archive, Folder, overwriteFiles: false);
         foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
             File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        File.WriteAllText(Path.Combine(Folder, "membership.yaml"), Read("template.yaml").Replace("@FOLDER@", Folder, StringComparison.Ordinal));
+        File.WriteAllText(Path.Combine(Folder, "membership.yaml"),
+            Read("template.yaml").Replace("@FOLDER@", Folder, StringComparison.Ordinal));
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("membership-earlier-").FullName;
@@ -43,7 +44,8 @@ internal sealed class EarlierCluster : IAsyncDisposable
         foreach (var node in Nodes)
         {
             _daemons.Add(DaemonProcess.Start(null, [
-                "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}", "--socket", $"{Folder}/{node}.sock",
+                "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}",
+                "--socket", $"{Folder}/{node}.sock",
                 .. node == "n1" ? ["--page", Page] : Array.Empty<string>()]));
         }
 
@@ -64,7 +66,8 @@ internal sealed class EarlierCluster : IAsyncDisposable
             // An orderly stop also ends the keepers and the resources.
             foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
             await Task.WhenAll(_daemons.Select(daemon => daemon.ExitAsync(Product.HangLimit)));
-            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit, () => !Directory.GetDirectories("/proc").Any(UsesFolder));
+            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit,
+                () => !Directory.GetDirectories("/proc").Any(UsesFolder));
         }
         finally
         {
@@ -92,7 +95,8 @@ internal sealed class EarlierCluster : IAsyncDisposable
         if (Product.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return false;
         var status = JsonElement.Parse(output);
         return status.GetProperty("view") is { ValueKind: JsonValueKind.Object } view && view.GetProperty("members").GetArrayLength() == 3
-            && status.GetProperty("resources").EnumerateArray().Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
+            && status.GetProperty("resources").EnumerateArray()
+                .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
     }
 
     // The addresses are part of the recorded state, so test runs on one machine take turns. An abstract socket is released on a crash too.

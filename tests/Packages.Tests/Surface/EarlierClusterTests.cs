@@ -10,7 +10,10 @@ public sealed partial class EarlierClusterTests
 {
     /// <summary>Commands with keys that only running them shows, because the keys come from maps.</summary>
     private static readonly string[] Commands =
-        ["status", "check quorum --crit 9", "check quorum --exclusive", "check links", "check resources", "check problems", "lock show unknown"];
+    [
+        "status", "check quorum --crit 9", "check quorum --exclusive", "check links", "check resources", "check problems",
+        "lock show unknown",
+    ];
 
     [Fact]
     public async Task State_directories_of_a2ae137_open_whole()
@@ -72,7 +75,8 @@ public sealed partial class EarlierClusterTests
         Assert.Empty(recorded.Select(Identity).Except(answer.GetProperty("events").EnumerateArray().Select(Identity)));
 
         string Identity(JsonElement happened) =>
-            $"{happened.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} {string.Join(' ', keys.Select(happened.GetProperty))}";
+            $"{happened.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} "
+            + string.Join(' ', keys.Select(happened.GetProperty));
     }
 
     private static JsonElement Named(JsonElement table, string list, string name) =>

@@ -28,7 +28,8 @@ public sealed class JsonKeyTests
         foreach (var paths in released.Select(line => line.Split(' ')))
         {
             if (Match(paths, [])) continue;
-            var nearest = documents.Where(document => !document.IsSupersetOf(paths)).MinBy(document => paths.Except(document).Count()) ?? [];
+            var nearest = documents.Where(document => !document.IsSupersetOf(paths)).MinBy(
+                document => paths.Except(document).Count()) ?? [];
             yield return $"{string.Join(' ', paths.Except(nearest))}   in the document with {string.Join(' ', paths.Take(8))}";
         }
 

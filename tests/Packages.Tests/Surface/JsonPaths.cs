@@ -16,7 +16,8 @@ internal static class JsonPaths
     // The type is a line of its own, so that a key that was null may have a value.
     private static IEnumerable<string> Of(JsonElement element, string path) => element.ValueKind switch
     {
-        JsonValueKind.Object => element.EnumerateObject().SelectMany(key => Of(key.Value, $"{path}.{key.Name}").Append($"{path}.{key.Name}")),
+        JsonValueKind.Object => element.EnumerateObject()
+            .SelectMany(key => Of(key.Value, $"{path}.{key.Name}").Append($"{path}.{key.Name}")),
         JsonValueKind.Array => element.EnumerateArray().SelectMany(item => Of(item, $"{path}[]")),
         JsonValueKind.Null => [],
         JsonValueKind.String => [$"{path}:string"],

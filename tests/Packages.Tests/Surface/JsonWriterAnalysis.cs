@@ -31,7 +31,8 @@ internal sealed partial class JsonWriterAnalysis
     {
         var analysis = new JsonWriterAnalysis(module);
         var found = module.GetTypes().SelectMany(type => type.Methods)
-            .Where(method => method.HasBody && method.Body.Instructions.Any(each => each.Operand is MethodReference used && PassesWriter(used)))
+            .Where(method => method.HasBody && method.Body.Instructions.Any(
+                each => each.Operand is MethodReference used && PassesWriter(used)))
             .Select(method => (Method: method, Documents: analysis.DocumentsOf(method))).ToList();
         return [.. found.Where(root => !analysis._followed.Contains(root.Method)).SelectMany(root => root.Documents)];
     }

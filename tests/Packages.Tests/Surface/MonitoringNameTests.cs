@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Names that alerts, dashboards and scripts match on. They are read from compiled code, so rarely reported ones count too.</summary>
+/// <summary>
+/// Names that alerts, dashboards and scripts match on. They are read from compiled code, so rarely reported ones count too.
+/// </summary>
 public sealed partial class MonitoringNameTests
 {
     [Fact]

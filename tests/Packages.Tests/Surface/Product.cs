@@ -38,7 +38,9 @@ internal static class Product
     public static IEnumerable<ModuleDefinition> ReadAll(string program) => Directory.GetFiles(FolderOf(program), "Membership.*.dll")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Append(program).Select(assembly => Read(program, assembly));
 
-    /// <summary>Loads one assembly of a program. Third-party assemblies are shared with the tests, so their types are usable here.</summary>
+    /// <summary>
+    /// Loads one assembly of a program. Third-party assemblies are shared with the tests, so their types are usable here.
+    /// </summary>
     public static Assembly Load(string program, string assembly) =>
         new ProgramContext(FolderOf(program)).LoadFromAssemblyName(new AssemblyName(assembly));
 

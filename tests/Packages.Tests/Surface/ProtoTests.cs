@@ -12,7 +12,8 @@ public sealed class ProtoTests
         var files = Product.Load("membershipd", "Membership.Proto").GetExportedTypes()
             .Select(type => type.GetProperty("Descriptor")?.GetValue(null)).OfType<FileDescriptor>();
 
-        Baseline.AssertKept("proto-definitions", files.SelectMany(file => file.Services.SelectMany(service => service.Methods).Select(Describe)
+        Baseline.AssertKept("proto-definitions", files.SelectMany(file =>
+            file.Services.SelectMany(service => service.Methods).Select(Describe)
             .Concat(file.MessageTypes.SelectMany(Describe)).Concat(file.EnumTypes.SelectMany(Describe))));
     }
 
@@ -34,7 +35,8 @@ public sealed class ProtoTests
         var label = field.RealContainingOneof is { } oneof ? $"oneof({oneof.Name}) "
             : field.IsRepeated ? "repeated "
             : proto.Proto3Optional ? "optional " : "";
-        return $"field {field.FullName} = {field.FieldNumber} {label}{(proto.HasTypeName ? proto.TypeName : proto.Type)} json={field.JsonName}";
+        var type = proto.HasTypeName ? proto.TypeName : $"{proto.Type}";
+        return $"field {field.FullName} = {field.FieldNumber} {label}{type} json={field.JsonName}";
     }
 
     private static IEnumerable<string> Describe(EnumDescriptor type) =>
