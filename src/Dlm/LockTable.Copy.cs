@@ -114,6 +114,8 @@ internal sealed partial class LockTable
         var (request, first, token, held, wanted) = (reader.UInt64(), reader.UInt64(), reader.UInt64(), Mode(ref reader), Mode(ref reader));
         var (slots, keeps, isTrying) = (reader.UInt16(), reader.Flag(), reader.Flag());
         var (hasEnded, isInOrder) = reader.Rules > 0 ? (reader.Flag(), reader.Flag()) : default;
+        if (held is null && wanted is null) reader.Fail();
+        if (reader.HasFailed) return;
         var owner = OwnerOf(session, hasEnded, isInOrder);
         owner.IsRevoked = isRevoked;
         var entry = new LockEntry(queue, owner, request) { FirstOfWork = first, Token = token, Held = held, Wanted = wanted, Slots = slots, Keeps = keeps, IsTrying = isTrying };

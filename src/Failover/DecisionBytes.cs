@@ -125,6 +125,7 @@ internal static class DecisionBytes
         var digest = reader.UInt64();
         var section = new ResourceSpec[reader.Count(1)];
         for (var i = 0; i < section.Length; i++) section[i] = SpecText.Read(ref reader);
+        if (Relations.AreMalformed(section)) reader.Fail();
         return (digest, section);
     }
 

@@ -39,6 +39,22 @@ internal sealed class Relations
         return _first[entry.Spec.Name] = entry.Spec.With is { } name && Find(name) is { } with ? FirstOf(with) : entry;
     }
 
+    /// <summary>True when a name is there twice or <c>with</c> forms a cycle. Only damaged bytes say that, and placement would never end.</summary>
+    public static bool AreMalformed(IEnumerable<ResourceSpec> resources)
+    {
+        Dictionary<string, string?> next = [];
+        if (!resources.All(spec => next.TryAdd(spec.Name, spec.With))) return true;
+        Dictionary<string, string> reachedFrom = [];
+        foreach (var start in next.Keys)
+        {
+            var name = start;
+            while (name is not null && reachedFrom.TryAdd(name, start)) name = next.GetValueOrDefault(name);
+            if (name is not null && reachedFrom[name] == start) return true;
+        }
+
+        return false;
+    }
+
     private static void Add(Dictionary<string, List<ResourceEntry>> relation, string name, ResourceEntry entry)
     {
         if (!relation.TryGetValue(name, out var entries)) relation[name] = entries = [];

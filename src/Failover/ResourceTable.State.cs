@@ -51,6 +51,7 @@ internal sealed partial class ResourceTable
         for (var left = reader.Count(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
         var absences = reader.Rules > 0 ? Absences.Read(ref reader) : new Absences();
         var power = reader.Rules >= PowerRules ? PowerTable.Read(ref reader) : new PowerTable();
+        if (Relations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.Fail();
         if (reader.HasFailed) return;
         (_absences, Power) = (absences, power);
         Digest = digest;

@@ -32,6 +32,7 @@ public static class KeeperJson
         {
             value = JsonSerializer.Deserialize(line, type);
             if (value is null) error = "null is no message";
+            else if (!KeeperMessageCheck.IsValid(value, line)) (value, error) = (null, "a message has a null item, an unknown enum value or invalid text");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {

@@ -68,7 +68,10 @@ internal sealed class ChronicleFile(string directory, Action failed)
     {
         try
         {
-            return JsonSerializer.Deserialize(line, HappeningJson.Default.Happening);
+            // The deserializer allows null items in lists, and sets an absent optional key to null instead of its default.
+            var read = JsonSerializer.Deserialize(line, HappeningJson.Default.Happening);
+            if (read is null || read.About.Concat(read.Members ?? []).Any(static name => name is null)) return null;
+            return read with { Reason = read.Reason ?? "", Id = read.Id ?? "" };
         }
         catch (JsonException)
         {

@@ -51,7 +51,7 @@ internal sealed record DecisionFile(DecisionFileHead Head, IReadOnlyList<Decisio
             var head = lines.Length > 0 ? JsonSerializer.Deserialize(lines[0], DecisionJson.Default.DecisionFileHead) : null;
             if (head is null) throw new InvalidDataException("there is nothing in it");
             if (head.Decisions != Format) throw new InvalidDataException($"it has format {head.Decisions}, and this version reads {Format}");
-            return new DecisionFile(head, [.. lines.Skip(1).Select(static line => JsonSerializer.Deserialize(line, DecisionJson.Default.DecisionLine)!).Select(static line => new DecisionStep(InstantOf(line.At), line.Input, line.Bytes, line.Decided))]);   // an object stands there, or it throws
+            return new DecisionFile(head, [.. lines.Skip(1).Select(static (line, index) => ReadStep(line, index + 2))]);
         }
         catch (JsonException wrong)
         {
@@ -61,6 +61,15 @@ internal sealed record DecisionFile(DecisionFileHead Head, IReadOnlyList<Decisio
 
     /// <summary>The time of day of a step.</summary>
     public static DateTimeOffset TimeOf(Instant at) => DateTimeOffset.UnixEpoch.AddTicks(at.Nanoseconds / 100);
+
+    private static DecisionStep ReadStep(string text, int number)
+    {
+        var line = JsonSerializer.Deserialize(text, DecisionJson.Default.DecisionLine);
+        if (line is null || line.Decided.Any(static decided => decided.Key is null || decided.Value is null)
+            || (line.Input == DecisionInput.Votes && line.Decided.Count == 0))
+            throw new InvalidDataException($"line {number} is not a complete step");
+        return new DecisionStep(InstantOf(line.At), line.Input, line.Bytes, line.Decided);
+    }
 
     private static Instant InstantOf(DateTimeOffset time) => new((time - DateTimeOffset.UnixEpoch).Ticks * 100);
 }

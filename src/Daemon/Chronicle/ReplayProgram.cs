@@ -43,6 +43,11 @@ internal static class ReplayProgram
         {
             throw new StartException(ExitCode.BadState, $"{name}: {wrong.Message}");
         }
+        catch (Exception failure) when (failure is KeyNotFoundException or ArgumentException or InvalidOperationException)
+        {
+            // The decision logic relies on consistent steps, which a damaged file does not have.
+            throw new StartException(ExitCode.BadState, $"{name}: the file is damaged, or it reproduces a defect of this version: {failure}");
+        }
     }
 
     private static DecisionFile Read(string name)

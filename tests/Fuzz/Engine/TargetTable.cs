@@ -15,6 +15,9 @@ internal static class TargetTable
         () => new RequestTarget(), () => new WireReaderTarget(), () => new GroupResponseTarget(), () => new RingEventsTarget(), () => new RichErrorTarget(), () => new SendBatchTarget(),
         () => new WitnessHelloTarget(), () => new WitnessReportTarget(), () => new RoleTarget(),
         () => new UnitsTarget(), () => new DurationTarget(), () => new DaemonArgumentsTarget(), () => new CliArgumentsTarget(), () => new EndpointTarget(),
+        () => new ResourceOperationTarget(), () => new ResourceStateTarget(), () => new LockOperationTarget(), () => new LockStateTarget(),
+        () => new LocalRequestTarget(), () => new KeeperCommandTarget(), () => new KeeperEventTarget(),
+        () => new HistoryFileTarget(), () => new ReplayFileTarget(), () => new ReplayStepTarget(), () => new CrmTarget(), () => new CibTarget(),
     ];
 
     /// <summary>Names of all targets, for xunit.</summary>

@@ -1,0 +1,43 @@
+using System.Text.Json;
+
+namespace Membership.KeeperContract;
+
+/// <summary>Rejects what the JSON deserializer accepts although the types of the messages forbid it.</summary>
+internal static class KeeperMessageCheck
+{
+    /// <summary>True when <paramref name="message"/>, which was parsed from <paramref name="line"/>, is safe to act on.</summary>
+    public static bool IsValid(object message, ReadOnlySpan<byte> line) => HasValidTokens(line) && message switch
+    {
+        KeeperCommand.Power power => Enum.IsDefined(power.Action) && power.Levels.SelectMany(static level => level).All(IsValid),
+        KeeperEvent.Holding holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
+        KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
+        KeeperEvent.Powered powered => Enum.IsDefined(powered.State),
+        _ => true,
+    };
+
+    private static bool IsValid(PowerDevice device) =>
+        device.Parameters.Values.Concat(device.SecretFiles?.Values ?? []).All(static value => value is not null);
+
+    // Every string is valid Unicode, and no list has a null item. Lists in the settings of a resource are checked when it starts.
+    private static bool HasValidTokens(ReadOnlySpan<byte> line)
+    {
+        var reader = new Utf8JsonReader(line);
+        try
+        {
+            var isInSettings = false;
+            for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
+            {
+                if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 })
+                    isInSettings = reader.ValueTextEquals("settings"u8);
+                if (reader.TokenType == JsonTokenType.Null && previous != JsonTokenType.PropertyName && !isInSettings) return false;
+                if (reader.ValueIsEscaped) _ = reader.GetString();
+            }
+
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;   // an unpaired surrogate
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Text;
+using Google.Protobuf;
+using Membership.Daemon.Base;
+using Membership.Daemon.Chronicle;
+using Membership.Daemon.Fencing;
+using Membership.Failover;
+using Membership.Fuzz.Engine;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Fuzz.Targets;
+
+/// <summary>A parser that reads a file. Each instance has a temporary folder, which is removed when the process ends.</summary>
+internal abstract class DiskTarget : Target
+{
+    private readonly Lazy<string> _folder = new(() =>
+    {
+        var folder = Directory.CreateTempSubdirectory("membership-fuzz-");
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => folder.Delete(recursive: true);
+        return folder.FullName;
+    });
+
+    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+
+    public override bool IsText => true;
+
+    public override bool KeepsSeeds => false;
+
+    public override IReadOnlyList<byte[]> Words => JsonWords.All;
+
+    // A refused line costs an exception with its message.
+    public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
+
+    public override int RateMin => 0;
+
+    public override int Weight => 1;
+
+    protected string Folder => _folder.Value;
+
+    /// <summary>Writes a file into the folder and returns its path.</summary>
+    protected string Write(string name, ReadOnlySpan<byte> content)
+    {
+        var path = Path.Combine(Folder, name);
+        File.Delete(path);   // some file systems flush a file that is truncated and rewritten
+        File.WriteAllBytes(path, content);
+        return path;
+    }
+}
+
+/// <summary>The event history and the fencing history. Every line that is read can be sent to a client.</summary>
+internal sealed class HistoryFileTarget : DiskTarget
+{
+    public override string Name => "history/events";
+
+    public override IEnumerable<Seed> Seeds() => new[]
+    {
+        """{"at":"2026-12-21T03:12:00+00:00","kind":"view","text":"t","about":["n1"],"reason":"r","id":"i","members":["n1","n2"]}""",
+        """{"at":"2026-12-21T03:12:00+00:00","kind":"resource","text":"t","about":["db","n1"],"silent_ms":5,"owner":"n1"}""",
+        """{"at":"2026-12-21T03:12:00+00:00","machine":"n2","by":"n1","why":"w","outcome":"o","era":1,"place":2}""",
+    }.Select((line, index) => new Seed($"line-{index}", Encoding.UTF8.GetBytes($"{line}\n")));
+
+    public override int Run(ReadOnlySpan<byte> input)
+    {
+        Write(ChronicleFile.Name, input);
+        Write(FencingHistory.Name, input);
+        var fencing = new FencingHistory(Folder, node => $"{node}", text => text, Unreadable, TimeProvider.System);
+        fencing.Read();
+
+        var bytes = new ChronicleFile(Folder, Unreadable).Read().Sum(happened => happened.ToProto().ToByteArray().Length + 1)
+            + fencing.Events.Sum(happened => happened.ToProto().ToByteArray().Length + 1);
+        return bytes > 0 ? 0 : 1;
+    }
+
+    private static void Unreadable() => throw new BrokenPromiseException("the content of a file was reported as a disk error");
+}
+
+/// <summary>The file of <c>mbr record</c>. Replaying it gives a verdict or an error with an exit code, never a crash.</summary>
+internal class ReplayFileTarget : DiskTarget
+{
+    public override string Name => "history/replay";
+
+    public override int LengthMax => 8192;
+
+    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) => new Seed($"recording-{index}", FileOf(steps)));
+
+    public override int Run(ReadOnlySpan<byte> input)
+    {
+        try
+        {
+            ReplayProgram.Run(Write("decisions", input), TextWriter.Null);
+            return 0;
+        }
+        catch (StartException)
+        {
+            return 1;
+        }
+    }
+
+    protected static IEnumerable<IReadOnlyList<DecisionStep>> Recordings =>
+        [ResourceBench.After(0, 1).Log.Steps, ResourceBench.After(QuorumOptions.ThirdRules, 4).Log.Steps];
+
+    protected static byte[] FileOf(IReadOnlyList<DecisionStep> steps) =>
+        DecisionFile.Of(new NodeId(1), steps, isCut: false, default, DateTimeOffset.UnixEpoch).ToBytes();
+}
+
+/// <summary>
+/// The binary steps inside a replay file, which mutations of base64 text seldom reach: kind and length-prefixed bytes of each.
+/// </summary>
+internal sealed class ReplayStepTarget : ReplayFileTarget
+{
+    public override string Name => "history/replay-steps";
+
+    public override bool IsText => false;
+
+    public override IReadOnlyList<byte[]> Words => [];
+
+    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) =>
+    {
+        var writer = new StateWriter();
+        foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))   // a difference ends the replay
+        {
+            writer.Byte((byte)step.Input);
+            writer.Blob(step.Bytes.Span);
+        }
+
+        return new Seed($"recording-{index}", writer.ToArray());
+    });
+
+    public override int Run(ReadOnlySpan<byte> input)
+    {
+        var reader = new StateReader(input);
+        List<DecisionStep> steps = [];
+        while (!reader.IsComplete && !reader.HasFailed)
+            steps.Add(new DecisionStep(default, (DecisionInput)reader.Byte(), reader.Blob().ToArray(), []));
+        return base.Run(FileOf(steps));
+    }
+}

@@ -1,0 +1,118 @@
+using System.Collections;
+using System.Text;
+using Membership.Fuzz.Engine;
+using Membership.KeeperContract;
+
+namespace Membership.Fuzz.Targets;
+
+/// <summary>
+/// Lines between daemon and keeper. An accepted message has no null item and no undefined enum value, and can be written again.
+/// </summary>
+internal abstract class KeeperLineTarget : Target
+{
+    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+
+    public override bool IsText => true;
+
+    // Messages gain optional fields, which would change the seeds.
+    public override bool KeepsSeeds => false;
+
+    public override IReadOnlyList<byte[]> Words => JsonWords.All;
+
+    // A refused line costs an exception with its message.
+    public override long AllocationMax(int length) => (10_000L * length) + (128 * 1024);
+
+    public override int RateMin => 0;
+
+    public override int Weight => 4;
+
+    protected abstract IEnumerable<byte[]> Examples { get; }
+
+    public override IEnumerable<Seed> Seeds() => Examples.Select((line, index) => new Seed($"message-{index}", line));
+
+    public override int Run(ReadOnlySpan<byte> input)
+    {
+        using var stream = new MemoryStream([.. input, (byte)'\n']);
+        var lines = new LineReader(stream);
+        var isRead = false;
+        while (lines.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult() is { } line)
+        {
+            if (Reencode(line.Span) is not { } written) continue;
+            if (written.AsSpan().Count((byte)'\n') != 1 || Reencode(written)?.SequenceEqual(written) != true)
+                throw new BrokenPromiseException("no round trip");
+            isRead = true;
+        }
+
+        return isRead ? 0 : 1;
+    }
+
+    /// <summary>Parses and writes a message; null when it is refused.</summary>
+    protected abstract byte[]? Reencode(ReadOnlySpan<byte> line);
+
+    /// <summary>Returns a parsed value after checking all that it contains.</summary>
+    protected static T Checked<T>(T value)
+    {
+        IEnumerable<object?> parts = value switch
+        {
+            null => throw new BrokenPromiseException("null in a collection"),
+            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new BrokenPromiseException("an undefined enum value"),
+            string or ValueType => [],
+            IDictionary map => map.Values.Cast<object?>(),
+            IEnumerable list => list.Cast<object?>(),
+            _ => value.GetType().GetProperties().Select(property => property.GetValue(value)).OfType<object>(),
+        };
+        foreach (var part in parts) Checked(part);
+        return value;
+    }
+}
+
+/// <summary>What the privileged keeper reads from the daemon.</summary>
+internal sealed class KeeperCommandTarget : KeeperLineTarget
+{
+    public override string Name => "keeper/commands";
+
+    protected override IEnumerable<byte[]> Examples => new KeeperCommand[]
+    {
+        new KeeperCommand.Hello("n1", "1f", "0.1.0"), new KeeperCommand.Start("db", 1, "process", """{"command":["/bin/true"]}""", 1000),
+        new KeeperCommand.Stop("db", 1, 500), new KeeperCommand.Leave(), new KeeperCommand.Seek("ip", "ip", """{"a":"b"}"""),
+        new KeeperCommand.Look(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
+        new KeeperCommand.Power(1, "n2", PowerAction.Off,
+            [[new PowerDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
+        new KeeperCommand.Guard("device", true),
+    }.Select(KeeperJson.Line);
+
+    protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
+        KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.Line(Checked(command)) : null;
+}
+
+/// <summary>What the daemon reads from the keeper.</summary>
+internal sealed class KeeperEventTarget : KeeperLineTarget
+{
+    public override string Name => "keeper/events";
+
+    protected override IEnumerable<byte[]> Examples => new KeeperEvent[]
+    {
+        new KeeperEvent.Holding([new KeptResource("db", 1, HeldState.Running, "", false)], "0.1.0"), new KeeperEvent.Running("db", 1),
+        new KeeperEvent.Stopped("db", 1, "exit 1", true, false), new KeeperEvent.Leaving(), new KeeperEvent.Rejected("no"),
+        new KeeperEvent.Seen(1, ["db"], [new SeenRemark("db", "a", "b", "c")]),
+        new KeeperEvent.Troubled("db", 1, HeldTrouble.Stuck, "busy"),
+        new KeeperEvent.Possible("db", 1), new KeeperEvent.Probed(1, true), new KeeperEvent.Powered(1, PowerState.Off, ""),
+        new KeeperEvent.Guarded(5000, ""),
+    }.Select(KeeperJson.Line);
+
+    protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
+        KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.Line(Checked(reported)) : null;
+}
+
+/// <summary>Tokens that make mutations of JSON reach the code behind the syntax check.</summary>
+internal static class JsonWords
+{
+    public static IReadOnlyList<byte[]> All { get; } =
+    [
+        .. new[]
+        {
+            "null", "null,", "null\n", "[]", "{}", "[],", "{},", "true", "-1", "99", "1e99", "\"\"", "\"\",",
+            "\\ud800", "\\n", "\\u0000", "9999", "0001",
+        }.Select(Encoding.ASCII.GetBytes),
+    ];
+}

@@ -1,0 +1,165 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Grpc.Core;
+using Membership.Client;
+using Membership.Daemon.Locks;
+using Membership.Daemon.Ring;
+using Membership.Daemon.Streams.Lanes;
+using Membership.Fuzz.Engine;
+
+namespace Membership.Fuzz.Targets;
+
+/// <summary>
+/// Frames on the local fast-path socket, each with four bytes of length before it. The reader must find exactly those frames.
+/// </summary>
+internal abstract class LocalFrameTarget : Target
+{
+    public override IReadOnlyList<string> Reasons { get; } = ["whole frames", "cut off or refused"];
+
+    // Buffers have a fixed minimum. A length alone must not allocate what it announces.
+    public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
+
+    public override int RateMin => 0;
+
+    public override int Weight => 2;
+
+    public override IEnumerable<Seed> Seeds()
+    {
+        yield return new Seed("one", Framed([0x7a, 1, 9]));
+        yield return new Seed("three", [.. Framed([0x78, 1]), .. Framed([0x7a, 100, .. new byte[100]]), .. Framed([0x78, 2])]);
+        yield return new Seed("empty-frame", [.. Framed([0x78, 1]), .. Framed([])]);
+        yield return new Seed("cut", Framed([0x7a, 1, 9])[..^1]);
+    }
+
+    public override int Run(ReadOnlySpan<byte> input)
+    {
+        var rest = input;
+        foreach (var frame in Read(input.ToArray()))
+        {
+            if (!rest.StartsWith(Framed(frame))) throw new BrokenPromiseException("a frame that was not sent");
+            rest = rest[(sizeof(int) + frame.Length)..];
+        }
+
+        if (rest.Length >= sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(rest) is > 0 and var next
+            && next <= rest.Length - sizeof(int) && IsReadable(rest.Slice(sizeof(int), next)))
+            throw new BrokenPromiseException("a whole frame was lost");
+        return rest.IsEmpty ? 0 : 1;
+    }
+
+    /// <summary>Sends the bytes, closes the connection and returns the frames that the product found.</summary>
+    protected abstract List<byte[]> Read(byte[] sent);
+
+    protected virtual bool IsReadable(ReadOnlySpan<byte> frame) => true;
+
+    private static byte[] Framed(byte[] frame) => [.. BitConverter.GetBytes(frame.Length), .. frame];
+}
+
+/// <summary>The daemon's side, with lock requests. The bytes arrive in small parts.</summary>
+internal sealed class LocalRequestTarget : LocalFrameTarget
+{
+    private static readonly LaneRequests<byte[]> Requests = new(
+        (in ReadOnlySequence<byte> bytes) => StreamedProgram.Requests.Read(bytes) is null ? [] : bytes.ToArray(), _ => true);
+
+    public override string Name => "local/requests";
+
+    protected override List<byte[]> Read(byte[] sent)
+    {
+        List<byte[]> frames = [];
+        using var client = new ScriptedClient(sent);
+        using var lane = new SessionLane<byte[]>(client, LengthMax, Requests);
+        try
+        {
+            while (Next()) frames.Add(lane.Current);
+        }
+        catch (RpcException)
+        {
+            // The session ends with a status for the client.
+        }
+
+        return frames;
+
+        bool Next()
+        {
+            var next = lane.MoveNext(CancellationToken.None);
+            for (var spin = default(SpinWait); !next.IsCompleted; spin.SpinOnce(sleep1Threshold: -1)) client.Wake();
+            return next.GetAwaiter().GetResult();
+        }
+    }
+
+    protected override bool IsReadable(ReadOnlySpan<byte> frame)
+    {
+        try
+        {
+            return StreamedProgram.Requests.Read(new ReadOnlySequence<byte>(frame.ToArray())) is not null;
+        }
+        catch (Exception refused) when (refused is InvalidDataException or InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
+
+    private sealed class ScriptedClient(byte[] sent) : IClientConnection
+    {
+        private readonly int _partBytes = 1 + (sent.Length % 23);
+        private IRingClient? _waiting;
+        private int _at;
+        private int _calls;
+
+        public void Wake() => Interlocked.Exchange(ref _waiting, null)?.OnReadable();
+
+        public int? Receive(Span<byte> into)
+        {
+            if (++_calls % 3 == 0) return null;
+            var count = Math.Min(Math.Min(_partBytes, into.Length), sent.Length - _at);
+            sent.AsSpan(_at, count).CopyTo(into);
+            _at += count;
+            return count;
+        }
+
+        public int Send(ReadOnlySpan<byte> bytes) => bytes.Length;
+
+        public Task SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public void Await(IRingClient client) => Volatile.Write(ref _waiting, client);
+
+        public void Dispose() => _waiting = null;
+    }
+}
+
+/// <summary>The SDK's side, on a real socket.</summary>
+internal sealed class LocalResponseTarget : LocalFrameTarget
+{
+    private readonly UnixDomainSocketEndPoint _address = new($"\0membership-fuzz-{Guid.NewGuid()}");
+
+    public override string Name => "local/responses";
+
+    protected override List<byte[]> Read(byte[] sent)
+    {
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(_address);
+        listener.Listen();
+        client.Connect(_address);
+        using (var daemon = listener.Accept()) daemon.Send(sent);
+
+        List<byte[]> frames = [];
+        using var lane = NewLane(client);
+        try
+        {
+            while (lane.TryRead(out var frame)) frames.Add(frame.ToArray());
+        }
+        catch (InvalidDataException)
+        {
+            // The length is impossible; the session ends with this error.
+        }
+
+        return frames;
+    }
+
+    // The greeting has no parser and would cost a thread switch in each run.
+    [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
+    private static extern Lane NewLane(Socket socket);
+}

@@ -1,0 +1,124 @@
+using Membership.Dlm;
+using Membership.Failover;
+using Membership.Fuzz.Engine;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Fuzz.Targets;
+
+/// <summary>The lock table of node 3 in a view of three nodes.</summary>
+internal sealed class LockBench
+{
+    private static readonly NodeId Self = new(3);
+
+    private readonly uint _rules;
+    private readonly LockNode _node = new(Self, 3, new FailoverNode(Self, []));
+    private Place _place = new(1, 0);
+
+    public LockBench(uint rules)
+    {
+        _rules = rules;
+        Table.GoBy(rules);
+    }
+
+    /// <summary>One operation of each kind, in an order in which most of them change the table.</summary>
+    public static IReadOnlyList<LockOperation> Operations { get; } =
+    [
+        new LockOperation.Acquire(1, 1, "a", LockMode.Exclusive, true),
+        new LockOperation.Acquire(2, 1, "b", default, true, Keeps: true),
+        new LockOperation.Write(1, 1, [1, 2, 3]),
+        new LockOperation.Together(2, [new(2, 2, "a", LockMode.Exclusive, true, FirstOfWork: 2),
+            new(2, 3, "c", LockMode.Exclusive, true, Slots: 2)]),
+        new LockOperation.Use(2, 1),
+        new LockOperation.Acquire(1, 2, "b", LockMode.Exclusive, true),
+        new LockOperation.Convert(2, 1, LockMode.Exclusive, true),
+        new LockOperation.LookForCircle(2, 2),
+        new LockOperation.Release(1, 1),
+        new LockOperation.Resume(3, new SessionId(new NodeId(2), 2, 1)),
+        new LockOperation.Revoke(2, new NodeId(2), 2),
+        new LockOperation.Close(2, IsLost: true),
+        new LockOperation.Sweep(),
+        new LockOperation.Close(3),
+    ];
+
+    private ILargeTable Table => _node;
+
+    public void BeginView()
+    {
+        var local = new StateWriter { Rules = _rules };
+        Table.WriteLocal(local);
+        _place = new Place(_place.Era + 1, 0);
+        Table.BeginView(_place,
+            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray(), _rules))], true);
+    }
+
+    public void Apply(NodeId sender, ReadOnlySpan<byte> operation)
+    {
+        _place = _place with { Step = _place.Step + 1 };
+        Table.Apply(_place, sender, operation);
+    }
+
+    /// <summary>The whole table as one piece of a state transfer.</summary>
+    public byte[] Copy()
+    {
+        var writer = new StateWriter { Rules = _rules };
+        Table.BeginCopy();
+        return Table.WritePiece(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the copy is incomplete");
+    }
+
+    public bool TryRead(ReadOnlySpan<byte> copy)
+    {
+        var reader = new StateReader(copy) { Rules = _rules };
+        Table.ReadPiece(ref reader, isFirst: true, isLast: true);
+        return reader.IsComplete;
+    }
+}
+
+/// <summary>Lock operations, applied to a live table. Afterwards another member must be able to read that table.</summary>
+internal sealed class LockOperationTarget : OperationTarget
+{
+    public override string Name => "locks/operations";
+
+    protected override IEnumerable<byte[]> Examples => LockBench.Operations.Select(operation => operation.ToBytes());
+
+    protected override byte[]? Reencode(byte[] operation) => LockOperation.Read(operation)?.ToBytes();
+
+    protected override void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations)
+    {
+        var bench = new LockBench(rules);
+        bench.BeginView();
+        foreach (var (sender, bytes) in operations) bench.Apply(sender, bytes);
+
+        var copy = new LockBench(rules);
+        if (!copy.TryRead(bench.Copy()) || !copy.Copy().SequenceEqual(bench.Copy()))
+            throw new BrokenPromiseException("the copy of the table differs");
+        bench.BeginView();
+    }
+}
+
+/// <summary>The lock table as it is transferred to a joining member.</summary>
+internal sealed class LockStateTarget : TableTarget
+{
+    public override string Name => "locks/state";
+
+    public override IEnumerable<Seed> Seeds()
+    {
+        foreach (var (rules, count) in Versions.SelectMany(_ => new[] { 1, 7, 11 }, (rules, count) => (rules, count)))
+        {
+            var bench = new LockBench(rules);
+            bench.BeginView();
+            foreach (var operation in LockBench.Operations.Take(count)) bench.Apply(new NodeId(2), operation.ToBytes());
+            yield return new Seed($"version-{rules}-after-{count}", [(byte)rules, .. bench.Copy()]);
+        }
+    }
+
+    protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
+    {
+        var bench = new LockBench(VersionOf(selector));
+        if (!bench.TryRead(bytes)) return false;
+        if (!new LockBench(VersionOf(selector)).TryRead(bench.Copy())) throw new BrokenPromiseException("the table cannot be passed on");
+        bench.BeginView();
+        return true;
+    }
+}

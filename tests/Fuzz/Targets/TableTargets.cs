@@ -1,0 +1,69 @@
+using Membership.Fuzz.Engine;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Fuzz.Targets;
+
+/// <summary>Bytes for a replicated table. The first byte selects the protocol version.</summary>
+internal abstract class TableTarget : Target
+{
+    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+
+    // Each run builds its own tables, and every operation makes a new snapshot of the state.
+    public override long AllocationMax(int length) => (20_000L * length) + (512 * 1024);
+
+    public override int LengthMax => 2048;
+
+    public override int RateMin => 0;
+
+    public override int Weight => 2;
+
+    /// <summary>The protocol versions of the seeds.</summary>
+    protected static IEnumerable<uint> Versions => [0, QuorumOptions.ThirdRules];
+
+    public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && Read(input[0], input[1..]) ? 0 : 1;
+
+    protected static uint VersionOf(byte selector) => selector % 128u % (QuorumOptions.NewestRules + 1);
+
+    /// <summary>False when the product refuses the bytes.</summary>
+    protected abstract bool Read(byte selector, ReadOnlySpan<byte> bytes);
+}
+
+/// <summary>A sequence of operations from nodes 1 and 2. Each has one byte for its sender and one for its length before it.</summary>
+internal abstract class OperationTarget : TableTarget
+{
+    private const int OperationsMax = 40;
+
+    /// <summary>One operation of each kind.</summary>
+    protected abstract IEnumerable<byte[]> Examples { get; }
+
+    public override IReadOnlyList<byte[]> Words => [.. Examples.Select(Framed)];
+
+    public override IEnumerable<Seed> Seeds() =>
+        from rules in Versions
+        from count in new[] { 2, 8, Examples.Count() }
+        select new Seed($"version-{rules}-first-{count}", [(byte)rules, .. Examples.Take(count).SelectMany(Framed)]);
+
+    protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
+    {
+        List<(NodeId Sender, byte[] Bytes)> operations = [];
+        while (operations.Count < OperationsMax && bytes is [var sender, var length, .. var rest])
+        {
+            operations.Add((new NodeId((ushort)(1 + (sender % 2))), rest[..Math.Min(length, rest.Length)].ToArray()));
+            bytes = rest[Math.Min(length, rest.Length)..];
+        }
+
+        var understood = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
+        if (!understood.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new BrokenPromiseException("no round trip");
+        Apply(VersionOf(selector), operations);
+        return understood.Count == operations.Count;
+    }
+
+    /// <summary>Parses and writes an operation; null when it is refused.</summary>
+    protected abstract byte[]? Reencode(byte[] operation);
+
+    /// <summary>Applies all operations to a new table, the refused ones too.</summary>
+    protected abstract void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations);
+
+    private static byte[] Framed(byte[] operation) => [1, checked((byte)operation.Length), .. operation];
+}
