@@ -32,7 +32,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
     /// <summary>Nothing of any start is left.</summary>
     public bool IsEmpty => _held.IsEmpty;
 
-    /// <summary>Goes on with what an earlier keeper held. Returns when all that the lease no longer covers is gone.</summary>
+    /// <summary>Goes on with what an earlier keeper held. Returns when all that the lease no longer covers is gone or stuck.</summary>
     /// <exception cref="StartException">It held something that this version does not understand.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
@@ -47,7 +47,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         }
 
         foreach (var holding in _held.Where(holding => holding.Record.State is HeldState.Stopping)) holding.Stop("stopped as asked");
-        if (lease.LetGoIfEnded(LetGo)) await Task.WhenAll(_held.Select(holding => holding.Life));
+        if (lease.LetGoIfEnded(LetGo)) await Task.WhenAll(_held.Select(static holding => Task.WhenAny(holding.Life, holding.Stuck)));
     }
 
     /// <summary>Does what a daemon says. Commands of one that has not said hello, or before another did, are rejected.</summary>

@@ -106,6 +106,19 @@ public class UnitStopTests
     }
 
     [SystemdFact]
+    public async Task A_keeper_that_starts_after_the_lease_reports_a_failed_stop_to_the_daemon()
+    {
+        await using var node = await Node.StartAsync(Oneshot + "ExecStop=/bin/false");
+        await node.Keeper.KillKeeperAsync();
+        node.Keeper.Lease.Write(0);
+
+        await node.RestartKeeperAsync();
+
+        await node.IsStuckAsync("ExecStop failed");
+        await node.ResetAsync();
+    }
+
+    [SystemdFact]
     public async Task A_killed_client_does_not_prove_that_its_workload_has_ended()
     {
         await using var node = await Node.StartAsync(Attached + Stop);

@@ -42,9 +42,6 @@ internal interface IService
 
     IReadOnlyList<string> Status { get; }
 
-    /// <summary>Ends at once what is no child of the keeper; null: all that was started is.</summary>
-    IReadOnlyList<string>? Kill { get; }
-
     /// <summary>The unit of systemd that may have it, whoever started it; null: none can.</summary>
     string? Unit { get; }
 

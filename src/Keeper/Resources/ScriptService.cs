@@ -46,8 +46,6 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     public IReadOnlyList<string> Status => settings.StatusIsText ? [.. WithoutErrors, .. Do("status")] : Do("status");
 
-    public IReadOnlyList<string>? Kill => unit?.Kill;
-
     public string? Unit => Directory.Exists(SystemdRuns) && Find() is var script && InitFolders.Contains(Path.GetDirectoryName(script)) ? $"{(script.EndsWith(".sh", StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(script) : Path.GetFileName(script))}.service" : null;
 
     public bool KnowsItsEnd => false;

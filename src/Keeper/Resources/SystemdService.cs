@@ -26,8 +26,6 @@ internal sealed class SystemdService(SystemdSettings settings) : IService
 
     public string Unit => settings.Unit;
 
-    public IReadOnlyList<string> Kill => [Program, "kill", "--signal=SIGKILL", "--", settings.Unit, .. Parts];
-
     public IReadOnlyDictionary<string, string>? Environment => null;
 
     public bool KnowsItsEnd => true;
