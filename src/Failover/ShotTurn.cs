@@ -17,6 +17,9 @@ internal readonly record struct ShotTurn(Instant From, TimeSpan Length, TimeSpan
     /// <summary>Whoever began with less would hardly end in time.</summary>
     private static readonly TimeSpan Least = TimeSpan.FromSeconds(1);
 
+    /// <summary>The start of a turn in which an attempt may always begin: the leases must expire and the status be queried first.</summary>
+    private static readonly TimeSpan StartWindowMin = TimeSpan.FromSeconds(10);
+
     /// <summary>For a pair: the turn of this number among three, which begin with the cut and come again and again.</summary>
     public static ShotTurn OfPair(Instant cut, int number, TimeSpan delay, TimeSpan length) => new(cut + (delay * number), length, delay * 3);
 
@@ -26,7 +29,9 @@ internal readonly record struct ShotTurn(Instant From, TimeSpan Length, TimeSpan
         if (now < From) return TimeSpan.Zero;
         if (Every == TimeSpan.Zero) return Length;
         var left = Length - Into(now);
-        return left < Least ? TimeSpan.Zero : left;
+        // A device carries out an accepted order after the turn too, so an attempt begins only in the first half of a long turn.
+        var isLate = Into(now) > StartWindowMin && left < Length / 2;
+        return isLate || left < Least ? TimeSpan.Zero : left;
     }
 
     /// <summary>When the next turn begins; this one, while it lasts.</summary>

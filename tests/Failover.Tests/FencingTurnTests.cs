@@ -1,0 +1,22 @@
+using Membership.Links;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>A device carries out an order that it has accepted, so a node of a pair must not send one near the end of its turn.</summary>
+public sealed class FencingTurnTests
+{
+    [Theory]
+    [InlineData(40, 0, 40)]
+    [InlineData(40, 20, 20)]
+    [InlineData(40, 21, 0)]
+    [InlineData(15, 10, 5)]   // a short turn still leaves ten seconds for the new view and the status query
+    [InlineData(15, 11, 0)]
+    [InlineData(10, 9, 1)]
+    [InlineData(10, 9.5, 0)]
+    public void An_attempt_starts_only_while_enough_of_the_turn_is_left(int length, double into, int left)
+    {
+        var turn = ShotTurn.OfPair(default, 0, TimeSpan.FromSeconds(length + 2), TimeSpan.FromSeconds(length));
+
+        Assert.Equal(TimeSpan.FromSeconds(left), turn.LeftAt(default(Instant) + TimeSpan.FromSeconds(into)));
+    }
+}
