@@ -279,12 +279,14 @@ public sealed class MembershipClient : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is [_, ..] mistakes) throw new ArgumentException(string.Join(' ', mistakes), nameof(options));
-        var (own, endpoint) = (options.ForTimers(), Endpoint.Parse(options.Endpoint));   // a copy: later changes of the caller's are not seen
+        // A copy: later changes of the caller's are not seen.
+        var (own, endpoint) = (options.ForTimers(), Endpoint.Parse(options.Endpoint));
         return new MembershipClient(own, random, endpoint, endpoint.Open(own));
     }
 
     /// <summary>For clusters in memory: with another way to carry calls.</summary>
-    internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) => new(options.ForTimers(), random, calls);
+    internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) =>
+        new(options.ForTimers(), random, calls);
 
     internal Task<TResponse> CallAsync<TResponse>(
         string operation, Func<CallOptions, AsyncUnaryCall<TResponse>> start, CancellationToken cancellationToken)

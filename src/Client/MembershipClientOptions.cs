@@ -42,7 +42,9 @@ public sealed record MembershipClientOptions
     /// <summary>How long a stream tries to connect for the first time. Default zero: the first failure is thrown.</summary>
     public TimeSpan ConnectFor { get; set; } = TimeSpan.Zero;
 
-    /// <summary>How long a stream that was connected tries to come back before it fails. Default: for ever. Repeated internal errors end it sooner.</summary>
+    /// <summary>
+    /// How long a stream that was connected tries to come back before it fails. Default: for ever. Repeated internal errors end it sooner.
+    /// </summary>
     public TimeSpan ReconnectFor { get; set; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>The pause before the first try; doubled with each further one, less up to a half at random. Default 50 ms.</summary>
@@ -85,7 +87,10 @@ public sealed record MembershipClientOptions
     public Action<ConnectionState>? ConnectionChanged { get; set; }
 
     /// <summary>Measures time-outs and pauses; tests give their own.</summary>
-    /// <remarks>With the default, leases are timed on a thread of the SDK, independent of the thread pool. Any other provider's own timers are used.</remarks>
+    /// <remarks>
+    /// With the default, leases are timed on a thread of the SDK, independent of the thread pool. Any other provider's own timers are
+    /// used.
+    /// </remarks>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
     /// <summary>All mistakes, one sentence each; empty when the options can be used.</summary>

@@ -83,7 +83,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     private sealed class BrokenLocks(Func<Exception> fail) : LockService.LockServiceBase
     {
-        public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
+        public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream,
+            ServerCallContext context)
         {
             await responseStream.WriteAsync(new HoldResponse { Opened = new LockOpened { Session = "session" } });
             if (!await requestStream.MoveNext(context.CancellationToken)) return;
@@ -94,7 +95,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     private sealed class BrokenGroups(Func<Exception> fail) : GroupService.GroupServiceBase
     {
-        public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+        public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream,
+            IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
         {
             await requestStream.MoveNext(context.CancellationToken);
             var opened = new SessionOpened { Self = new GroupMember { Node = 1, Session = 1 }, Boot = "00000000000000a1" };
@@ -106,7 +108,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     private sealed class BrokenViews(Func<Exception> fail) : MembershipService.MembershipServiceBase
     {
-        public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+        public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream,
+            ServerCallContext context)
         {
             await responseStream.WriteAsync(new WatchViewsResponse { View = new View { Revision = 1 } });
             throw fail();
@@ -122,7 +125,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
             throw fail();
         }
 
-        public override Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context) =>
+        public override Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream,
+            ServerCallContext context) =>
             throw fail();
     }
 }

@@ -78,7 +78,8 @@ public sealed class ReconnectTests
     {
         var reconnect = new Reconnect(Options, new Random(7));
 
-        var pauses = Enumerable.Range(0, InternalErrorSeries.AttemptsMax).Select(attempt => FailInternally(reconnect, TimeSpan.FromSeconds(3 * attempt)));
+        var pauses = Enumerable.Range(0, InternalErrorSeries.AttemptsMax)
+            .Select(attempt => FailInternally(reconnect, TimeSpan.FromSeconds(3 * attempt)));
 
         Assert.Equal([true, true, true, true, false], pauses.Select(pause => pause is not null));
     }

@@ -86,8 +86,8 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         await using var client = own.Client(transport, 1);
         var canary = await client.Locks.AcquireAsync("canary").WaitAsync(Patience);
 
-        var held = await Task.WhenAll(Enumerable.Range(0, 100).Select(call => client.Locks.AcquireAsync(Names($"{call}", LockClient.TogetherMax))))
-            .WaitAsync(Patience);
+        var calls = Enumerable.Range(0, 100).Select(call => client.Locks.AcquireAsync(Names($"{call}", LockClient.TogetherMax)));
+        var held = await Task.WhenAll(calls).WaitAsync(Patience);
 
         Assert.Equal(100_000, held.Sum(locks => locks.Count(one => one.IsHeld)));
         Assert.True(canary.IsHeld);

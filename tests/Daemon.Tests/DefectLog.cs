@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>The logger of a server in this process. It passes what is logged with an exception on to <see cref="UnexpectedErrors"/>.</summary>
+/// <summary>
+/// The logger of a server in this process. It passes what is logged with an exception on to <see cref="UnexpectedErrors"/>.
+/// </summary>
 internal sealed class DefectLog(UnexpectedErrors errors) : ILoggerProvider, ILogger
 {
     /// <summary>Loggers with the filters of a real daemon.</summary>
@@ -24,7 +26,8 @@ internal sealed class DefectLog(UnexpectedErrors errors) : ILoggerProvider, ILog
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter) =>
         errors.Inspect($"[{eventId.Id}] {formatter(state, exception)} {exception}");
 
     public void Dispose()

@@ -64,7 +64,8 @@ internal sealed class TestDaemons : IAsyncDisposable
             await TestDaemon.WriteKeysAsync(Path.Combine(daemons._directory.FullName, "k"), $"1 active {TestDaemon.Secret("k")}");
             var result = ConfigurationReader.ReadFile(file, $"n{id}");
             var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
-            list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1], Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, memberships));
+            list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1],
+                Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, memberships));
         }
         daemons.All = [.. list];
         foreach (var daemon in daemons.All) await daemon.UntilMembersAsync(count);
@@ -129,7 +130,8 @@ internal sealed class TestDaemon : IAsyncDisposable
     /// <summary>A connection of its own.</summary>
     public GrpcChannel Connect() => UnixChannel.Open(Socket, maxReceiveBytes: 64 * 1024 * 1024);
 
-    public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory, TimeProvider time, UnexpectedErrors errors, int? memberships = null)
+    public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory,
+        TimeProvider time, UnexpectedErrors errors, int? memberships = null)
     {
         Directory.CreateDirectory(directory);
         var daemon = new TestDaemon(errors) { Id = self.Id.Value, File = configuration.File, Socket = Path.Combine(directory, "api.sock") };

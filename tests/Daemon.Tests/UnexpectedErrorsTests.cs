@@ -18,7 +18,8 @@ public sealed class UnexpectedErrorsTests
     [InlineData(true, "2026-01-01T00:00:00.000Z warn: Kestrel[13] failed System.IO.IOException: x    at Membership.Daemon.Page.Serve()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z dbug: Kestrel[19] reset System.IO.IOException: x    at System.Net.Sockets.Socket.Read()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z fail: Membership.Daemon[6010] the disk is full; listening at 127.0.0.1:6900")]
-    public void Reports_are_recognized_in_every_log_format(bool isReport, string line) => Assert.Equal(isReport, UnexpectedErrors.IsReportedIn(line));
+    public void Reports_are_recognized_in_every_log_format(bool isReport, string line) =>
+        Assert.Equal(isReport, UnexpectedErrors.IsReportedIn(line));
 
     [Fact]
     public async Task An_exception_in_a_service_fails_the_test()
@@ -27,7 +28,8 @@ public sealed class UnexpectedErrorsTests
 
         await CallFailingServiceAsync(errors);
 
-        Assert.Contains(nameof(DivideByZeroException), Assert.Throws<InvalidOperationException>(errors.ThrowIfAny).Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(DivideByZeroException), Assert.Throws<InvalidOperationException>(errors.ThrowIfAny).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -48,7 +50,8 @@ public sealed class UnexpectedErrorsTests
     {
         var errors = new UnexpectedErrors();
         errors.Expect("IOException");
-        string[] log = ["stopped; please report it:", "System.IO.IOException: x", "   at Membership.Keeper.Run()", "[6900] OverflowException"];
+        string[] log = ["stopped; please report it:", "System.IO.IOException: x", "   at Membership.Keeper.Run()",
+            "[6900] OverflowException"];
         foreach (var line in log) errors.Inspect(line);
 
         var failure = Assert.Throws<InvalidOperationException>(errors.ThrowIfAny);
@@ -61,10 +64,13 @@ public sealed class UnexpectedErrorsTests
         var directory = Directory.CreateTempSubdirectory("membership-errors-");
         try
         {
-            var settings = new GrpcServerSettings { SocketPath = Path.Combine(directory.FullName, "api.sock"), LoggerFactory = DefectLog.Create(errors) };
-            await using var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new Failing()), CancellationToken.None);
-            using var channel = UnixChannel.Open(settings.SocketPath);
-            await Assert.ThrowsAsync<RpcException>(async () => await new LockService.LockServiceClient(channel).ListLocksAsync(new ListLocksRequest()));
+            var socket = Path.Combine(directory.FullName, "api.sock");
+            var settings = new GrpcServerSettings { SocketPath = socket, LoggerFactory = DefectLog.Create(errors) };
+            await using var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new Failing()),
+                CancellationToken.None);
+            using var channel = UnixChannel.Open(socket);
+            var locks = new LockService.LockServiceClient(channel);
+            await Assert.ThrowsAsync<RpcException>(async () => await locks.ListLocksAsync(new ListLocksRequest()));
         }
         finally
         {
@@ -74,6 +80,7 @@ public sealed class UnexpectedErrorsTests
 
     private sealed class Failing : LockService.LockServiceBase
     {
-        public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context) => throw new DivideByZeroException();
+        public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context) =>
+            throw new DivideByZeroException();
     }
 }

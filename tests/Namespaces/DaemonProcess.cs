@@ -17,7 +17,8 @@ public sealed class DaemonProcess : IDisposable
     private bool _paused;
     private bool _isDisposed;
 
-    private DaemonProcess(Process process, UnexpectedErrors? errors) => (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
+    private DaemonProcess(Process process, UnexpectedErrors? errors) =>
+        (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
 
     /// <summary>Starts the daemon inside a namespace, or in this one when <paramref name="networkNamespace"/> is null.</summary>
     /// <remarks>Disposing it throws if it has logged an unexpected exception.</remarks>
@@ -26,7 +27,8 @@ public sealed class DaemonProcess : IDisposable
 
     /// <summary>Starts the daemon of another build.</summary>
     /// <param name="errors">Collects its unexpected exceptions for the caller to check; null: disposing the process checks them.</param>
-    public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrors? errors, params ReadOnlySpan<string> arguments)
+    public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrors? errors,
+        params ReadOnlySpan<string> arguments)
     {
         var start = new ProcessStartInfo(networkNamespace is null ? program : "ip")
         {

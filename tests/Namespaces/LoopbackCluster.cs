@@ -66,7 +66,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>Further arguments of a node's daemon.</summary>
     public Func<int, IReadOnlyList<string>> MoreArguments { get; init; } = static _ => [];
 
-    /// <summary>Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.</summary>
+    /// <summary>
+    /// Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.
+    /// </summary>
     public UnexpectedErrors Errors { get; } = new();
 
     /// <summary>Port for clients of other machines.</summary>
@@ -103,7 +105,8 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var state = Path.Combine(Folder, $"state{node}");
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var daemon = _daemons[node] = DaemonProcess.StartProgram(
-            Program, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state, "--socket", Socket(node), .. MoreArguments(node)]);
+            Program, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
+                "--socket", Socket(node), .. MoreArguments(node)]);
         lock (_runs) _runs.Add(daemon);
     }
 

@@ -24,7 +24,9 @@ public sealed class NamespaceCluster : IAsyncDisposable
     /// <summary>What was asked for.</summary>
     public ClusterPlan Plan { get; }
 
-    /// <summary>Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.</summary>
+    /// <summary>
+    /// Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.
+    /// </summary>
     public UnexpectedErrors Errors { get; } = new();
 
     /// <summary>The wires.</summary>

@@ -2,8 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Namespaces;
 
-/// <summary>Collects the log lines in which a daemon, witness or keeper reports an unexpected exception, and fails the test for them.</summary>
-/// <remarks>Each harness feeds one with everything its programs log, and calls <see cref="ThrowIfAny"/> when it is disposed. Any thread.</remarks>
+/// <summary>
+/// Collects the log lines in which a daemon, witness or keeper reports an unexpected exception, and fails the test for them.
+/// </summary>
+/// <remarks>
+/// Each harness feeds one with everything its programs log, and calls <see cref="ThrowIfAny"/> when it is disposed. Any thread.
+/// </remarks>
 public sealed partial class UnexpectedErrors
 {
     private const int LinesShown = 20;
@@ -62,7 +66,7 @@ public sealed partial class UnexpectedErrors
         if (problems.Count > 0) throw new InvalidOperationException(string.Join('\n', problems.Take(LinesShown)));
     }
 
-    [GeneratedRegex(@"\[6900\]|""EventId"":6900\b|Unhandled exception|please report", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\[69[02]0\]|""EventId"":69[02]0\b|Unhandled exception|please report", RegexOptions.IgnoreCase)]
     private static partial Regex Report();
 
     [GeneratedRegex(@"\s\sat (Membership|System|Microsoft|Grpc|Google)\.[^\s(]+\(")]

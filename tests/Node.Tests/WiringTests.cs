@@ -63,7 +63,7 @@ public sealed class WiringTests : IDisposable
         var totem = new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, boot.Short, 0, 2048, _links.FrameBytesMax);
         var quorum = new QuorumNode(new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, boot.Short, null);
         var resources = new ResourceReplica(new ReplicationOptions { Self = self }, boot.Short, [], null, null);
-        Replica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, PieceBytes = 1000 }, boot.Short, resources.Failover)];
+        Replica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, PieceBytes = 1000 }, boot.Short, resources.Failover, 1 << 20)];
         var wiring = new Wiring(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
         wiring.Begin(default, cluster.Nodes[0]);
         foreach (var replica in replicas) replica.Start(default, wiring);

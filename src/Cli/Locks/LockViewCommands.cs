@@ -66,7 +66,12 @@ internal static class LockViewCommands
                     new Span(place == each.Holders[0] ? ValueOf(each) : ""));
             }
 
-            foreach (var place in each.Waiting) table.Row(new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)), new Span(place.Election ? "standby" : "waits"), new Span("-"), new Span(""));
+            foreach (var place in each.Waiting)
+            {
+                table.Row(
+                    new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)),
+                    new Span(place.Election ? "standby" : "waits"), new Span("-"), new Span(""));
+            }
         }
 
         return table;
@@ -81,7 +86,8 @@ internal static class LockViewCommands
             {
                 var holders = each.Holders.Where(holder => holder != place).Select(holder => $"{LockWords.Program(holder, names)}{(holder.Lost ? " (lost)" : "")}");
                 var wanted = place.Election ? $"{each.Name} (election)" : each.Name;
-                table.Row(new Span(LockWords.Program(place, names)), new Span(wanted), new Span(string.Join(", ", holders) is { Length: > 0 } has ? has : "-"));
+                table.Row(new Span(LockWords.Program(place, names)), new Span(wanted),
+                    new Span(string.Join(", ", holders) is { Length: > 0 } has ? has : "-"));
             }
         }
 

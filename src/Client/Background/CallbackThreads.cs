@@ -17,8 +17,12 @@ internal sealed class CallbackThreads
     /// <summary>Runs one callback on a thread of its own. Its exception goes to <see cref="BackgroundWork"/>.</summary>
     public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
 
-    /// <summary>Cancels the sources. On return every token is cancelled; the task completes when all their callbacks have returned.</summary>
-    /// <remarks><see cref="CancellationTokenSource.CancelAsync"/> would run the callbacks, and so cancel linked tokens, on the pool.</remarks>
+    /// <summary>
+    /// Cancels the sources. On return every token is cancelled; the task completes when all their callbacks have returned.
+    /// </summary>
+    /// <remarks>
+    /// <see cref="CancellationTokenSource.CancelAsync"/> would run the callbacks, and so cancel linked tokens, on the pool.
+    /// </remarks>
     public static Task Cancel(IReadOnlyCollection<CancellationTokenSource> sources)
     {
         if (sources.Count == 0) return Task.CompletedTask;

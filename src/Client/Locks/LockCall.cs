@@ -118,7 +118,8 @@ internal sealed class LockCall
 
         _session.OnOpened(this);
         if (_lane is not { } lane) return;
-        if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);   // the only processor is needed for the answer
+        // The only processor is needed for the answer.
+        if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);
 
         // A caller that blocks the reading thread must be replaced without the thread pool, or no renewal would be read.
         using var reading = new LaneReader(lane, Take, TimerThread.ForShortCallbacks(_options.TimeProvider));

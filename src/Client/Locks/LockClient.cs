@@ -38,7 +38,9 @@ public sealed class LockClient : IAsyncDisposable
     /// <summary>Waits until this program alone has a lock.</summary>
     /// <param name="name">1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Ends the waiting; the program has the lock then neither now nor later.</param>
-    /// <exception cref="MembershipException">The daemon cannot be reached for longer than the options allow, refuses, or fails repeatedly with an internal error.</exception>
+    /// <exception cref="MembershipException">
+    /// The daemon cannot be reached for longer than the options allow, refuses, or fails repeatedly with an internal error.
+    /// </exception>
     public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Waits until this program alone has several locks: all of them, or none. Two programs that ask so never wait for each other in a circle, whatever the order of the names.</summary>

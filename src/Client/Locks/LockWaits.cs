@@ -52,7 +52,9 @@ internal static class LockWaits
         return circles;
     }
 
-    /// <summary>An older daemon does not report elections. A program still knows its own, and takes the other waiters for candidates.</summary>
+    /// <summary>
+    /// An older daemon does not report elections. A program still knows its own, and takes the other waiters for candidates.
+    /// </summary>
     private static void MarkElections(IEnumerable<LockStatus> locks, HashSet<string> ownElections)
     {
         var waiting = locks.Where(status => ownElections.Contains(status.Name)).SelectMany(static status => status.Waiting);

@@ -38,7 +38,8 @@ internal sealed class LockWriter
         IClientStreamWriter<HoldRequest> stream, Func<long, TimeSpan> untilRenewal, bool moves, TimeProvider time, Action<Exception> failed)
     {
         (_stream, _untilRenewal, _moves, _time, _failed) = (stream, untilRenewal, moves, time, failed);
-        _nextRenewal = TimerThread.ForShortCallbacks(time).CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _nextRenewal = TimerThread.ForShortCallbacks(time)
+            .CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Completes when nothing is written any more. Never fails.</summary>

@@ -100,7 +100,9 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         return isTaken ? new Proto.RevokeLocksResponse() : throw LockErrors.TooManyUnderWay();
     }
 
-    /// <summary>False if the client may have gone. An internal error must reach the client before its lease expires, or it only retries.</summary>
+    /// <summary>
+    /// False if the client may have gone. An internal error must reach the client before its lease expires, or it only retries.
+    /// </summary>
     private static bool IsEndedByDaemon(Exception failure, ServerCallContext context) => failure switch
     {
         RpcException status => status.StatusCode != StatusCode.Cancelled,

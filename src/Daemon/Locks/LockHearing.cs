@@ -1,3 +1,4 @@
+using Google.Protobuf.Collections;
 using Membership.Dlm;
 using Membership.Links;
 using Membership.Node;
@@ -50,7 +51,8 @@ internal static class LockHearing
         return answer;
     }
 
-    private static void Acquire(MembershipNode node, Instant now, INodeEffects effects, uint session, LockProgram program, IReadOnlyList<Proto.LockAcquire> asked)
+    private static void Acquire(MembershipNode node, Instant now, INodeEffects effects, uint session, LockProgram program,
+        RepeatedField<Proto.LockAcquire> asked)
     {
         if (asked.Any(static one => one.NoWait) && !node.Quorum.IsQuorate)
         {
@@ -72,7 +74,8 @@ internal static class LockHearing
             case LockAnswer.NameFull: program.Refuse(request, Proto.LockRefusal.Limit, $"{LockNode.PlacesMax} programs have or want one of these names, as many as may"); break;
             case LockAnswer.TooManyWait: program.Refuse(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitsMax} wait for locks: who has one gets no other until there are less"); break;
             case LockAnswer.TooLarge:
-                program.Refuse(request, Proto.LockRefusal.Limit, "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
+                program.Refuse(request, Proto.LockRefusal.Limit,
+                    "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
                 break;
             case LockAnswer.NotHeld: program.Refuse(request, Proto.LockRefusal.Invalid, $"this program does not have lock {request}: only one that was granted gets another mode"); break;
             case LockAnswer.Converting: program.Refuse(request, Proto.LockRefusal.Invalid, $"lock {request} waits for another mode already, and goes on waiting"); break;

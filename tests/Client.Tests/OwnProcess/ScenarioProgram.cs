@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>The entry point of this assembly: scenarios that change or observe the whole process. Each prints the steps that it reaches.</summary>
+/// <summary>
+/// The entry point of this assembly: scenarios that change or observe the whole process. Each prints the steps that it reaches.
+/// </summary>
 internal static class ScenarioProgram
 {
     private const int Renewals = 2;
@@ -43,7 +45,9 @@ internal static class ScenarioProgram
         Console.WriteLine(held.IsHeld ? "renewed" : "lost");
     }
 
-    /// <summary>Holds every kind of lock with a blocked pool, and waits for every kind of token, although each callback blocks for ever.</summary>
+    /// <summary>
+    /// Holds every kind of lock with a blocked pool, and waits for every kind of token, although each callback blocks for ever.
+    /// </summary>
     private static void Lose(MembershipClient client)
     {
         var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
