@@ -45,7 +45,8 @@ internal sealed class RetrySchedule
             var hasFailed = entry.Failures.Count > 0 && table.Placements[name].HasFailed;
             if (hasFailed && !_backoffs.ContainsKey(name)) _backoffs.Add(name, new Backoff());
             if (!_backoffs.TryGetValue(name, out var backoff)) continue;
-            if (backoff.StartNumber != entry.StartNumber) (backoff.StartNumber, backoff.Due, backoff.RunningSince) = (entry.StartNumber, null, null);
+            if (backoff.StartNumber != entry.StartNumber)
+                (backoff.StartNumber, backoff.Due, backoff.RunningSince) = (entry.StartNumber, null, null);
             backoff.Due = hasFailed ? backoff.Due ?? now + backoff.Pause : null;
             backoff.RunningSince = entry.Phase == Phase.Running ? backoff.RunningSince ?? now : null;
         }
@@ -67,7 +68,9 @@ internal sealed class RetrySchedule
         return retries;
     }
 
-    /// <summary>Doubles the pause with each ordered retry; an operator's command resets it. Called before the table applies the operation.</summary>
+    /// <summary>
+    /// Doubles the pause with each ordered retry; an operator's command resets it. Called before the table applies the operation.
+    /// </summary>
     public void Apply(Operation operation, ResourceTable table)
     {
         if (operation is Operation.Act act) _backoffs.Remove(act.Name);

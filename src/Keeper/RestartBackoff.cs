@@ -1,6 +1,8 @@
 namespace Membership.Keeper;
 
-/// <summary>Delays the restart of a resource that keeps failing, so that its restarts are not used up before anything can change.</summary>
+/// <summary>
+/// Delays the restart of a resource that keeps failing, so that its restarts are not used up before anything can change.
+/// </summary>
 /// <remarks>No pause after the first failure, then 250 ms, doubling up to 2 s. Not thread-safe.</remarks>
 internal sealed class RestartBackoff(TimeProvider time)
 {
@@ -15,7 +17,9 @@ internal sealed class RestartBackoff(TimeProvider time)
     /// <summary>Records a failure of the resource.</summary>
     public void Failed(string name)
     {
-        var pause = Recent(name) is { } last ? TimeSpan.FromTicks(Math.Clamp(2 * last.Ticks, FirstPause.Ticks, PauseMax.Ticks)) : TimeSpan.Zero;
+        var pause = Recent(name) is { } last
+            ? TimeSpan.FromTicks(Math.Clamp(2 * last.Ticks, FirstPause.Ticks, PauseMax.Ticks))
+            : TimeSpan.Zero;
         _failures[name] = (pause, time.GetTimestamp());
     }
 

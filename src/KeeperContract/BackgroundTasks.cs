@@ -13,13 +13,17 @@ public static class BackgroundTasks
     private static event Action<BackgroundFailure>? Failed;
 
     /// <summary>Calls <paramref name="report"/> for each failure until the result is disposed.</summary>
-    /// <param name="report">Must not throw or block. As a last resort it also gets the failures of tasks that were collected unobserved.</param>
+    /// <param name="report">
+    /// Must not throw or block. As a last resort it also gets the failures of tasks that were collected unobserved.
+    /// </param>
     public static IDisposable Watch(Action<BackgroundFailure> report) => new Subscription(report);
 
     /// <summary>Reports a failure of the task as soon as it happens. The process keeps running.</summary>
     public static void LogOnFailure(this Task task, string work) => Observe(task, work, isFatal: false);
 
-    /// <summary>Reports a failure of the task as fatal as soon as it happens: a half-alive process is worse than a restarted one.</summary>
+    /// <summary>
+    /// Reports a failure of the task as fatal as soon as it happens: a half-alive process is worse than a restarted one.
+    /// </summary>
     public static void StopOnFailure(this Task task, string work) => Observe(task, work, isFatal: true);
 
     private static void Observe(Task task, string work, bool isFatal)
@@ -30,7 +34,10 @@ public static class BackgroundTasks
 
         void Report()
         {
-            foreach (var exception in task.Exception?.InnerExceptions ?? []) Failed?.Invoke(new BackgroundFailure(work, exception, isFatal));
+            foreach (var exception in task.Exception?.InnerExceptions ?? [])
+            {
+                Failed?.Invoke(new BackgroundFailure(work, exception, isFatal));
+            }
         }
     }
 

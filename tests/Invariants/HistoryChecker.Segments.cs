@@ -82,7 +82,8 @@ public sealed partial class HistoryChecker
         foreach (var message in old.Messages.Values.Where(static message => message is { IsSent: true, IsFailed: false, Ring: null }))
         {
             var copy = Message(node, message.Counter);
-            (copy.IsSent, copy.SentAt, copy.Hash, copy.Size, copy.Level) = (true, message.SentAt, message.Hash, message.Size, message.Level);
+            (copy.IsSent, copy.SentAt, copy.Hash, copy.Size, copy.Level) =
+                (true, message.SentAt, message.Hash, message.Size, message.Level);
         }
 
         foreach (var sender in _incarnations)

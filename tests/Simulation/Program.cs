@@ -19,7 +19,8 @@ internal static class CommandLine
         --contention, --no-contention                                            with each of these: programs contend for many locks in all runs, or in none
         --owners, --no-owners                                                    the same: keepers and programs are slow, freeze and die, and some resources must never run twice
         --fencing, --no-fencing                                                  the same, of runs with owners: devices switch machines off and on, and watchdogs reset them
-        --soak TIME [--seeds N] [--first S] [--base B] [--budget MILLIONS]       runs of TIME (30m, 6h, 7d) with lasting faults and settings from their whole range;
+        --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
+                                                                                 runs of TIME (30m, 6h, 7d) with lasting faults and settings from their whole range;
                                                                                  nodes, links and timing are reduced until a run fits its budget of events
         --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             one such run
         --table                                                                  rotation and view change of rings of 2 to 32 nodes
@@ -39,7 +40,10 @@ internal static class CommandLine
             Console.WriteLine(ReferenceCase.Measure());
             return 0;
         }
-        if (options.Has("soak")) return SoakCommand.Run(options, options.Has("seed") ? [options.Number("seed", 0)] : Seeds(options, options.Number("seeds", 1)));
+        if (options.Has("soak"))
+        {
+            return SoakCommand.Run(options, options.Has("seed") ? [options.Number("seed", 0)] : Seeds(options, options.Number("seeds", 1)));
+        }
         var shape = new Shape(options.Count("nodes", 5, min: 1, NodeTable.Max), Wants(options, "contention"), Wants(options, "owners"), Wants(options, "fencing"));
         if (options.Has("shrink")) return Shrink(options.Number("shrink", 0), shape);
         return options.Has("seed") ? One(options, shape) : Many(options, shape);

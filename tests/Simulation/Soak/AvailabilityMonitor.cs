@@ -3,12 +3,15 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>Checks that lasting faults cost no more than they must: healthy resources keep running, and a healthy majority keeps quorum.</summary>
+/// <summary>
+/// Checks that lasting faults cost no more than they must: healthy resources keep running, and a healthy majority keeps quorum.
+/// </summary>
 internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
 {
     private const long Minute = 60_000_000_000;
 
-    private readonly long _firstDisruption = settings.Faults.Where(static fault => fault.Disrupts).Min(static fault => (long?)fault.At) ?? long.MaxValue;
+    private readonly long _firstDisruption =
+        settings.Faults.Where(static fault => fault.Disrupts).Min(static fault => (long?)fault.At) ?? long.MaxValue;
     private readonly bool _isMajorityHealthy = IsMajorityHealthy(settings);
     private int? _calmViews;
     private long _lastServed;
@@ -23,17 +26,21 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
         // Hold-down keeps a flapping node out for a minute, and a fencing operation may have to time out.
         var limit = (5 * Minute) + (3 * settings.ViewChange) + (long)(3 * (settings.World.Power?.OffWithin.TotalNanoseconds ?? 0));
         if (_isMajorityHealthy && _calmViews is not null && world.Now - _lastServed > limit)
-            throw new PromiseBrokenException("I52", $"{SoakSettings.Address} has not run for {limit / Minute} minutes, though a majority of the nodes is healthy");
+            throw new PromiseBrokenException("I52",
+                $"{SoakSettings.Address} has not run for {limit / Minute} minutes, though a majority of the nodes is healthy");
     }
 
-    /// <summary>Once the cluster has formed, failing resources, probes, links and fence devices change no view and stop no other resource.</summary>
+    /// <summary>
+    /// Once the cluster has formed, failing resources, probes, links and fence devices change no view and stop no other resource.
+    /// </summary>
     private void CheckUndisturbed()
     {
         var isWhole = world.Hosts.All(host => host.View?.Members.Count == world.Hosts.Count && host.Node is { Resources.IsClear: true });
         if (_calmViews is null && isWhole && world.Now > settings.ViewChange && Runs(SoakSettings.Address) && Runs(SoakSettings.Database))
             _calmViews = world.History.RegularViews;
         if (_calmViews is not { } views) return;
-        if (world.History.RegularViews != views) throw new PromiseBrokenException("I15", "the view changed, and no fault gives a reason for it");
+        if (world.History.RegularViews != views)
+            throw new PromiseBrokenException("I15", "the view changed, and no fault gives a reason for it");
         if (!Runs(SoakSettings.Address) || !Runs(SoakSettings.Database))
             throw new PromiseBrokenException("I52", "a healthy resource has stopped, and no fault gives a reason for it");
     }
@@ -48,7 +55,8 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
         {
             LastingFaultKind.StopFails => Enumerable.Range(0, nodes),
             LastingFaultKind.LossyNetwork => [],
-            LastingFaultKind.Partition => 2 * (fault.Node + 1) < nodes ? Enumerable.Range(0, fault.Node + 1) : Enumerable.Range(0, nodes).Skip(fault.Node + 1),
+            LastingFaultKind.Partition =>
+                2 * (fault.Node + 1) < nodes ? Enumerable.Range(0, fault.Node + 1) : Enumerable.Range(0, nodes).Skip(fault.Node + 1),
             LastingFaultKind.OneWayCut => [fault.Node, (fault.Node + 1) % nodes],
             _ => [fault.Node],
         }).ToHashSet();

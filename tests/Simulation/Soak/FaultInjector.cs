@@ -18,7 +18,9 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
         foreach (var fault in settings.Faults) world.At(fault.At, () => Begin(fault, world.Hosts[fault.Node]));
     }
 
-    /// <summary>Repairs everything and starts every node. May be repeated: a fencing operation that was under way still takes effect.</summary>
+    /// <summary>
+    /// Repairs everything and starts every node. May be repeated: a fencing operation that was under way still takes effect.
+    /// </summary>
     public void Repair()
     {
         _isRepaired = true;
@@ -40,10 +42,16 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
         world.Trace(host, $"---- {fault}");
         switch (fault.Kind)
         {
-            case LastingFaultKind.FailsEverywhere: Break(SoakSettings.Broken, 0, new(fault.Period, random.Chance(0.6), NeverStops: false)); break;
-            case LastingFaultKind.FailsOnSomeNodes: Break(SoakSettings.Picky, fault.Node, new(fault.Period, RunsFirst: true, NeverStops: false)); break;
+            case LastingFaultKind.FailsEverywhere:
+                Break(SoakSettings.Broken, 0, new(fault.Period, random.Chance(0.6), NeverStops: false));
+                break;
+            case LastingFaultKind.FailsOnSomeNodes:
+                Break(SoakSettings.Picky, fault.Node, new(fault.Period, RunsFirst: true, NeverStops: false));
+                break;
             case LastingFaultKind.StopFails: Break(SoakSettings.Mount, 0, new(fault.Period, RunsFirst: true, NeverStops: true)); break;
-            case LastingFaultKind.FlappingProbe: Alternate(fault.Period, fault.Period, fails => host.FailProbes(fails ? [SoakSettings.Probe] : [])); break;
+            case LastingFaultKind.FlappingProbe:
+                Alternate(fault.Period, fault.Period, fails => host.FailProbes(fails ? [SoakSettings.Probe] : []));
+                break;
             case LastingFaultKind.DeadFenceDevice: host.LoseDevices(long.MaxValue / 2); break;
             case LastingFaultKind.DeadLink: Cut((from, to, link) => link == 0 && (from == fault.Node || to == fault.Node), 1); break;
             case LastingFaultKind.UnreachableWitness: witness?.Reach(fault.Node, false); break;
@@ -53,7 +61,8 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
             case LastingFaultKind.FailingDisk: host.DiskFails = true; break;
             case LastingFaultKind.LossyNetwork: world.Network.ExtraLoss = Loss; break;
             case LastingFaultKind.FlappingNode:
-                Alternate(fault.Period, fault.Period, isCut => Cut((from, to, _) => from == fault.Node || to == fault.Node, isCut ? 1 : -1));
+                Alternate(fault.Period, fault.Period, isCut =>
+                    Cut((from, to, _) => from == fault.Node || to == fault.Node, isCut ? 1 : -1));
                 break;
             case LastingFaultKind.CrashLoop: CrashRepeatedly(host, fault.Period); break;
             default: throw new UnreachableException($"no such fault: {fault.Kind}");

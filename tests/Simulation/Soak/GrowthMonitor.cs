@@ -4,7 +4,9 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>Finds collections in a node that grow for as long as a fault lasts. Walks the node's fields by reflection, so a new one is covered.</summary>
+/// <summary>
+/// Finds collections in a node that grow for as long as a fault lasts. Walks the node's fields by reflection, so a new one is covered.
+/// </summary>
 internal sealed class GrowthMonitor
 {
     /// <summary>A collection that was larger at so many checks in a row, and has <see cref="SuspiciousCount"/> items, leaks.</summary>
@@ -12,8 +14,10 @@ internal sealed class GrowthMonitor
 
     private const int SuspiciousCount = 50;
 
-    /// <summary>Fields with a limit of their own that takes days to reach: 2 MiB of decisions, and 256 ended sessions.</summary>
-    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._ended"];
+    /// <summary>
+    /// Fields with a limit of their own that takes days to reach: 2 MiB of decisions, 256 ended sessions, a window of frames.
+    /// </summary>
+    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._ended", "FramePool._free"];
 
     private Dictionary<(int Node, int Generation, string Field), (int Count, int Rises)> _sizes = [];
 
@@ -21,7 +25,8 @@ internal sealed class GrowthMonitor
     public int Items { get; private set; }
 
     /// <summary>Measures all running nodes.</summary>
-    public void Check(World world) => Check(world.Hosts.Where(static host => host.IsRunning).Select(static host => (host.Position, host.Generation, (object)host.Node!)));   // not null: it runs
+    public void Check(World world) =>
+        Check(from host in world.Hosts let node = host.Node where node is not null select (host.Position, host.Generation, (object)node));
 
     /// <summary>Measures these objects; one with the same position and generation as before is compared with its earlier sizes.</summary>
     public void Check(IEnumerable<(int Position, int Generation, object Root)> nodes)
@@ -37,7 +42,8 @@ internal sealed class GrowthMonitor
                 var before = _sizes.GetValueOrDefault((position, generation, field));
                 var rises = count > before.Count ? before.Rises + 1 : 0;
                 if (rises >= RisesMax && count >= SuspiciousCount)
-                    throw new PromiseBrokenException("growth", $"{field} of node {position + 1} has grown at {rises} checks in a row, to {count} items");
+                    throw new PromiseBrokenException("growth",
+                        $"{field} of node {position + 1} has grown at {rises} checks in a row, to {count} items");
                 sizes[(position, generation, field)] = (count, rises);
             }
         }
@@ -54,7 +60,8 @@ internal sealed class GrowthMonitor
         while (pending.TryPop(out var next))
         {
             var type = next.Value.GetType();
-            if (type.IsPrimitive || next.Value is string or Delegate or Host or World || Exempt.Contains(next.Field) || !seen.Add(next.Value)) continue;
+            if (type.IsPrimitive || next.Value is string or Delegate or Host or World || Exempt.Contains(next.Field)
+                || !seen.Add(next.Value)) continue;
             if (next.Value is IEnumerable items && !IsOurs(type))
             {
                 if (type.IsArray && type.GetElementType() is { IsValueType: true }) continue;   // buffers and tables of a fixed size
@@ -66,7 +73,8 @@ internal sealed class GrowthMonitor
             {
                 foreach (var field in Fields(type))
                 {
-                    if (field.GetValue(next.Value) is { } value) pending.Push((value, IsOurs(type) ? $"{type.Name}.{field.Name}" : next.Field));
+                    if (field.GetValue(next.Value) is { } value)
+                        pending.Push((value, IsOurs(type) ? $"{type.Name}.{field.Name}" : next.Field));
                 }
             }
         }
@@ -78,5 +86,6 @@ internal sealed class GrowthMonitor
 
     private static IEnumerable<FieldInfo> Fields(Type? type) => type is null
         ? []
-        : type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly).Concat(Fields(type.BaseType));
+        : type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
+            .Concat(Fields(type.BaseType));
 }

@@ -59,14 +59,18 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
 {
     private const double Second = 1e9;
 
-    /// <summary>What one failure of a resource or one change of the view costs on each node, in simulator events of the same processor time.</summary>
+    /// <summary>
+    /// What one failure of a resource or one change of the view costs on each node, in simulator events of the same processor time.
+    /// </summary>
     private const double FailureCost = 400;
     private const double ViewCost = 2500;
 
     /// <summary>It may change views or keep healthy resources from running.</summary>
     public bool Disrupts => Kind >= LastingFaultKind.NodeDown;
 
-    /// <summary>Every run has a resource that fails everywhere, and up to four more faults. They begin in the first fifth of the run.</summary>
+    /// <summary>
+    /// Every run has a resource that fails everywhere, and up to four more faults. They begin in the first fifth of the run.
+    /// </summary>
     public static IReadOnlyList<LastingFault> Draw(WorldOptions world, TimeSpan duration, long budget, SeededRandom random)
     {
         var possible = Enum.GetValues<LastingFaultKind>().Skip(1).Where(kind => IsPossible(kind, world)).ToList();
@@ -82,14 +86,16 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"{Kind} (node {Node + 1}, from {At / Second:F0} s{(Period > 0 ? $", period {Period / 1_000_000} ms" : "")})");
+        CultureInfo.InvariantCulture,
+        $"{Kind} (node {Node + 1}, from {At / Second:F0} s{(Period > 0 ? $", period {Period / 1_000_000} ms" : "")})");
 
     private static bool IsPossible(LastingFaultKind kind, WorldOptions world) => kind switch
     {
         LastingFaultKind.DeadFenceDevice => world.Power is not null,
         LastingFaultKind.DeadLink => world.Links > 1,
         LastingFaultKind.UnreachableWitness => world.Quorum is { Witness: not WitnessAlgorithm.None },
-        LastingFaultKind.NodeDown or LastingFaultKind.Partition or LastingFaultKind.OneWayCut or LastingFaultKind.FlappingNode => world.Nodes > 1,
+        LastingFaultKind.NodeDown or LastingFaultKind.Partition or LastingFaultKind.OneWayCut or LastingFaultKind.FlappingNode =>
+            world.Nodes > 1,
         _ => true,
     };
 
@@ -101,8 +107,10 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
         return kind switch
         {
             // A round of tries and the minute that follows it share the cost.
-            LastingFaultKind.FailsEverywhere => Math.Max(random.LogBetween(0.05, 10) * Second, (FailureCost * share) - (60 * Second / tries)),
-            LastingFaultKind.FailsOnSomeNodes or LastingFaultKind.FlappingProbe => Math.Max(random.LogBetween(2, 900) * Second, FailureCost * share),
+            LastingFaultKind.FailsEverywhere =>
+                Math.Max(random.LogBetween(0.05, 10) * Second, (FailureCost * share) - (60 * Second / tries)),
+            LastingFaultKind.FailsOnSomeNodes or LastingFaultKind.FlappingProbe =>
+                Math.Max(random.LogBetween(2, 900) * Second, FailureCost * share),
             LastingFaultKind.FlappingNode => Math.Max(random.LogBetween(linkDown, (2 * linkDown) + (100 * Second)), ViewCost * share),
             LastingFaultKind.CrashLoop => Math.Max(random.LogBetween(5, 1800) * Second, 4 * ViewCost * share),
             LastingFaultKind.StopFails => random.LogBetween(60, 3600) * Second,

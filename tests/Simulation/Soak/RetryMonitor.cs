@@ -3,7 +3,9 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>Checks the documented pace of retries: a resource that failed everywhere is tried again after 2 s, 4 s and so on up to a minute.</summary>
+/// <summary>
+/// Checks the documented pace of retries: a resource that failed everywhere is tried again after 2 s, 4 s and so on up to a minute.
+/// </summary>
 internal sealed class RetryMonitor(World world, SoakSettings settings)
 {
     private const long Second = 1_000_000_000;
@@ -44,7 +46,8 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
     /// <summary>A node reports the state of the resources.</summary>
     public void Observe(Host host, FailoverState state)
     {
-        if (!state.IsPrimary || state.Resources.FirstOrDefault(static each => each.Spec.Name == SoakSettings.Broken) is not { } resource) return;
+        if (!state.IsPrimary || state.Resources.FirstOrDefault(static each => each.Spec.Name == SoakSettings.Broken) is not { } resource)
+            return;
         var wait = _waits[host.Position];
         if (wait.Generation != host.Generation) (wait.Generation, wait.StartNumber) = (host.Generation, 0);
         if (wait.Era != state.Place.Era) (wait.Era, wait.HasViewChanged, wait.PauseMin) = (state.Place.Era, true, 0);
@@ -60,7 +63,8 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         foreach (var host in world.Hosts)
         {
             var wait = _waits[host.Position];
-            if (wait.StartNumber == 0 || wait.Generation != host.Generation || host.Node is not { Resources.IsPrimary: true } node) continue;
+            if (wait.StartNumber == 0 || wait.Generation != host.Generation || host.Node is not { Resources.IsPrimary: true } node)
+                continue;
             if (node.Replication.HoldsUntil > host.Local) wait.InPrimary += interval;
 
             // A node that joins as the first member may begin a pause of its own just before the others would have ended theirs.
@@ -74,7 +78,8 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         wait.Retries++;
         if (wait.HasViewChanged || wait.Since < settings.Faults[0].At) return;
         var pause = world.Now - wait.Since;
-        var isLossy = settings.Faults.Any(static fault => fault.Disrupts);   // then this node may hear of a failure much later than the first member
+        // Then this node may hear of a failure much later than the first member.
+        var isLossy = settings.Faults.Any(static fault => fault.Disrupts);
         if (pause < (wait.PauseMin * (1 - ClockError)) - (isLossy ? settings.ViewChange : Second))
             throw Broken(host, $"saw a retry after {pause / 1e9:F1} s where the pause had grown to {wait.PauseMin / Second} s");
         wait.PauseMin = Math.Min(2 * Math.Max(wait.PauseMin, FirstPause), PauseMax);

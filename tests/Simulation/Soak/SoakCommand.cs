@@ -1,9 +1,10 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>The <c>--soak</c> option: runs seeds one after the other and prints their progress.</summary>
+/// <summary>The <c>--soak</c> option: runs seeds and prints their progress.</summary>
 internal static class SoakCommand
 {
     /// <summary>Millions of events in a run of six hours; longer runs get more, shorter ones the same.</summary>
@@ -19,23 +20,27 @@ internal static class SoakCommand
     {
         var duration = Duration(options, "soak") ?? TimeSpan.Zero;
         if (duration < SoakRun.DurationMin) throw new UsageException($"--soak needs at least {SoakRun.DurationMin.TotalMinutes} minutes");
-        var millions = options.Number("budget", (ulong)Math.Max(BudgetOfSixHours, BudgetOfDay * duration.TotalDays), min: 1, max: 1_000_000);
+        var millions =
+            options.Number("budget", (ulong)Math.Max(BudgetOfSixHours, BudgetOfDay * duration.TotalDays), min: 1, max: 1_000_000);
+        var traceFrom = Duration(options, "trace-from");
         var (passed, failed) = (0, 0);
-        foreach (var seed in seeds)
+        var jobs = new ParallelOptions { MaxDegreeOfParallelism = options.Count("jobs", 1, min: 1) };
+        Parallel.ForEach(Partitioner.Create(seeds, EnumerablePartitionerOptions.NoBuffering), jobs, seed =>
         {
             var settings = SoakSettings.Draw(seed, duration, (long)millions * 1_000_000);
             var run = new SoakRun(settings, line => Console.WriteLine($"seed {seed}: {line}"));
-            if (Duration(options, "trace-from") is { } from) run.TraceFrom(from, Console.WriteLine);
+            if (traceFrom is { } from) run.TraceFrom(from, Console.WriteLine);
             if (run.Run() is not [var first, ..])
             {
-                passed++;
-                continue;
+                Interlocked.Increment(ref passed);
+                return;
             }
 
-            failed++;
-            Console.WriteLine($"FAILED seed {seed}: {first}");
-            Console.WriteLine($"    replay: dotnet run -c Release --project tests/Simulation -- --soak {options.Text("soak")} --seed {seed} --budget {millions}");
-        }
+            Interlocked.Increment(ref failed);
+            var replay =
+                $"dotnet run -c Release --project tests/Simulation -- --soak {options.Text("soak")} --seed {seed} --budget {millions}";
+            Console.WriteLine($"FAILED seed {seed}: {first}\n    replay: {replay}");
+        });
 
         Console.WriteLine($"soak: {passed} passed, {failed} failed");
         return failed == 0 ? 0 : 1;

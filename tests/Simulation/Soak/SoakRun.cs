@@ -8,8 +8,13 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>One soak run: hours or days of virtual time with faults that nobody repairs, then a repair after which all must be well.</summary>
-/// <remarks>The run has twelve or more periods. Each begins with some messages and locks, and ends with a check of the history so far, which is then dropped.</remarks>
+/// <summary>
+/// One soak run: hours or days of virtual time with faults that nobody repairs, then a repair after which all must be well.
+/// </summary>
+/// <remarks>
+/// The run has twelve or more periods. Each begins with some messages and locks, and ends with a check of the history so far, which is
+/// then dropped.
+/// </remarks>
 internal sealed class SoakRun
 {
     /// <summary>A shorter run would have no quiet time between its bursts of traffic.</summary>
@@ -35,7 +40,6 @@ internal sealed class SoakRun
     private readonly AvailabilityMonitor _availability;
     private readonly GrowthMonitor _growth = new();
     private readonly int[] _joined;   // by node: the generation that joined the group
-    private readonly TimeSpan _began = Environment.CpuUsage.TotalTime;
     private (long From, Action<string> Sink)? _trace;
 
     /// <param name="settings">What to run.</param>
@@ -88,7 +92,9 @@ internal sealed class SoakRun
     private void Start()
     {
         // The turns of a pair that fences rely on clocks as good as quartz; leases allow for rates that differ by a fifth.
-        var driftMax = (_settings.World.Power is null || _settings.Quorum.Mode != QuorumMode.TwoNode) && _random.Chance(0.3) ? 90_000 : 200;
+        var driftMax = (_settings.World.Power is null || _settings.Quorum.Mode != QuorumMode.TwoNode) && _random.Chance(0.3)
+            ? 90_000
+            : 200;
         foreach (var host in _world.Hosts)
         {
             host.ClockOffset = _random.Between(0, 3650L * 86_400 * Second);   // up to ten years of uptime
@@ -116,7 +122,8 @@ internal sealed class SoakRun
                 if (!Advance()) return false;
             }
 
-            if (_world.History.Size > HistorySizeMax) throw new PromiseBrokenException("growth", "the cluster has not been quiet for long enough to cut its history");
+            if (_world.History.Size > HistorySizeMax)
+                throw new PromiseBrokenException("growth", "the cluster has not been quiet for long enough to cut its history");
             if (period > 1) SendTraffic();
             while (_world.Now < periodEnd)
             {
@@ -166,7 +173,9 @@ internal sealed class SoakRun
     private void Recover()
     {
         _world.ResourcesChanged = null;
-        var fencing = _settings.World.Power is { } power ? (3 * (power.OffWithin + power.Delay)) + TimeSpan.FromMinutes(10) : TimeSpan.Zero;
+        var fencing = _settings.World.Power is { } power
+            ? (3 * (power.OffWithin + power.Delay)) + TimeSpan.FromMinutes(10)
+            : TimeSpan.Zero;
         var deadline = _world.Now + (10 * _settings.ViewChange) + (long)(fencing + TimeSpan.FromMinutes(10)).TotalNanoseconds;
         for (var calm = 0; calm < 2 && _world.Now < deadline; calm = IsWell() ? calm + 1 : 0)
         {
@@ -184,17 +193,20 @@ internal sealed class SoakRun
             _world.History.Ended(host.Incarnation, _world.Now);
         }
 
-        _world.History.Finish(new HistoryEnding { IsQuiesced = true, Cliques = [[.. _world.Hosts.Select(static host => host.Incarnation)]] });
+        int[] all = [.. _world.Hosts.Select(static host => host.Incarnation)];
+        _world.History.Finish(new HistoryEnding { IsQuiesced = true, Cliques = [all] });
     }
 
     private bool IsWell() => _world.Hosts.All(host =>
-        host.View?.Members.Count == _world.Hosts.Count && host.Node is { State: TotemState.Operational, QueuedBytes: 0, Resources.IsClear: true } node
+        host.View?.Members.Count == _world.Hosts.Count
+        && host.Node is { State: TotemState.Operational, QueuedBytes: 0, Resources.IsClear: true } node
         && node.Resources.Resources.All(static resource => resource.State == ResourceState.Running)
         && node.Resources.Machines.All(static machine => machine.Shooter is null));
 
     private void Report(string state) => _progress(string.Create(
         CultureInfo.InvariantCulture,
-        $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s) after {(Environment.CpuUsage.TotalTime - _began).TotalSeconds:F1} s of processor: " +
-        $"{_world.EventsDone / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, {_world.PowerTally.SwitchedOff} fenced, " +
-        $"{Segments} segments, history {_world.History.Size}, node {_growth.Items} items, heap {GC.GetTotalMemory(false) >> 20} MiB"));
+        $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s): " +
+        $"{_world.EventsDone / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, " +
+        $"{_world.PowerTally.SwitchedOff} fenced, {Segments} segments, history {_world.History.Size}, node {_growth.Items} items; " +
+        $"process: {Environment.CpuUsage.TotalTime.TotalSeconds:F1} s of processor, heap {GC.GetTotalMemory(false) >> 20} MiB"));
 }

@@ -9,7 +9,8 @@ namespace Membership.Simulation.Soak;
 
 /// <summary>The configuration and the faults of one soak run, drawn from the ranges in docs/operating/configuration.md.</summary>
 /// <remarks>A fifth of all numbers is the lower or the upper limit of its range; the rest is spread on a logarithmic scale.</remarks>
-internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions World, NetworkOptions Network, IReadOnlyList<LastingFault> Faults)
+internal sealed record SoakSettings(
+    ulong Seed, TimeSpan Duration, WorldOptions World, NetworkOptions Network, IReadOnlyList<LastingFault> Faults)
 {
     /// <summary>An ordinary resource that never fails by itself.</summary>
     public const string Address = "address";
@@ -53,18 +54,25 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
         world = world with { Quorum = DrawQuorum(world, random.Fork(3)), Power = DrawPower(world, random.Fork(4)) };
         world = world with { Resources = DrawResources(world, random.Fork(5)) };
         var hop = (long)random.LogBetween(50_000, Math.Clamp(world.LinkDown.TotalNanoseconds / (8 * world.Nodes), 50_000, 10_000_000));
-        var network = new NetworkOptions { Hop = hop, Jitter = random.Chance(0.5) ? 0 : hop / 2, PathBytes = random.Chance(0.5) ? 1472 : 65_000 };
+        var network = new NetworkOptions
+        {
+            Hop = hop,
+            Jitter = random.Chance(0.5) ? 0 : hop / 2,
+            PathBytes = random.Chance(0.5) ? 1472 : 65_000,
+        };
         return new SoakSettings(seed, duration, world, network, LastingFault.Draw(world, duration, budget, random.Fork(6)));
     }
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{World.Nodes} nodes, {World.Links} links, token {World.Token.TotalMilliseconds} ms, consensus {World.Consensus.TotalMilliseconds} ms, " +
-        $"link_down {World.LinkDown.TotalMilliseconds} ms, {Quorum.Mode}, witness {Quorum.Witness}, " +
-        $"off_within {World.Power?.OffWithin.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
+        $"{World.Nodes} nodes, {World.Links} links, token {World.Token.TotalMilliseconds} ms, " +
+        $"consensus {World.Consensus.TotalMilliseconds} ms, link_down {World.LinkDown.TotalMilliseconds} ms, {Quorum.Mode}, " +
+        $"witness {Quorum.Witness}, off_within {World.Power?.OffWithin.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
-    /// <summary>The idle token and the heartbeats dominate the cost: links, then nodes, then speed are given up until the run fits.</summary>
+    /// <summary>
+    /// The idle token and the heartbeats dominate the cost: links, then nodes, then speed are given up until the run fits.
+    /// </summary>
     private static WorldOptions DrawShape(SeededRandom random, double eventsPerSecond)
     {
         var nodes = random.Chance(0.6) ? (int)random.Between(2, 5) : (int)Range(random, 1, NodeTable.Max);
@@ -93,7 +101,9 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
         };
     }
 
-    /// <summary>Heartbeats between neighbours, the token, heartbeats between the others, and attempts to reach a node that is down.</summary>
+    /// <summary>
+    /// Heartbeats between neighbours, the token, heartbeats between the others, and attempts to reach a node that is down.
+    /// </summary>
     private static double EventsPerSecond(int nodes, int links, double linkDownMs) =>
         (nodes * ((14.0 * links) + 8) * 1000 / linkDownMs) + (links * nodes * Math.Max(0, nodes - 3)) + (links * nodes * 10);
 
@@ -114,7 +124,12 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
             PostTokenBytes = random.Chance(0.5) ? 0 : (int)Range(random, 1, visit),
             WindowFrames = (int)BitOperations.RoundUpToPowerOf2((uint)Range(random, Math.Max(1024, (visit / 256) + 2), 1 << 20)),
             ShufflesTies = random.Chance(0.3),
-            Keepers = new KeeperHabits { AnswerMax = 400_000_000, StartMax = Range(random, 10e6, 2e9), StopMax = Range(random, 100e6, 5e9) },
+            Keepers = new KeeperHabits
+            {
+                AnswerMax = 400_000_000,
+                StartMax = Range(random, 10e6, 2e9),
+                StopMax = Range(random, 100e6, 5e9),
+            },
         };
     }
 
@@ -141,9 +156,12 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
             0 => plain with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = Time(random, 100, 3_600_000) },
             1 => plain with { TieBreaker = random.Chance(0.5) ? TieBreakerKind.Lowest : TieBreakerKind.Highest },
             2 => plain with { AllowDownscale = true, TrackExpectedVotes = random.Chance(0.5) },
-            3 => plain with { Voters = [.. plain.Voters.Select(voter => voter with { Votes = (ulong)Range(random, 1, 1e6) - (voter.Node.Value == 1 ? 0UL : 1) })] },
+            3 => plain with { Voters = [.. plain.Voters.Select(WithDrawnVotes)] },
             _ => plain,
         };
+
+        // Node 1 always has a vote; the others may have none.
+        Voter WithDrawnVotes(Voter voter) => voter with { Votes = (ulong)Range(random, 1, 1e6) - (voter.Node.Value == 1 ? 0UL : 1) };
     }
 
     private static PowerHabits? DrawPower(WorldOptions world, SeededRandom random)
@@ -156,7 +174,7 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
             Supplies = [.. Enumerable.Range(0, world.Nodes).Select(_ => (int)random.Between(1, 2))],
             OfLost = (PowerAnswer)random.Next(3),
             OffWithin = offWithin,
-            Delay = (offWithin + world.Token + world.Consensus - world.LinkDown) * random.LogBetween(1, 3),   // config check asks for the first factor
+            Delay = (offWithin + world.Token + world.Consensus - world.LinkDown) * random.LogBetween(1, 3),   // at least the minimum
             SwitchMax = (long)(offWithin.TotalNanoseconds * random.LogBetween(0.01, 0.4)),
             Lies = 0,
             Watchdogs = [.. Enumerable.Repeat(watchdog, world.Nodes)],
@@ -190,7 +208,8 @@ internal sealed record SoakSettings(ulong Seed, TimeSpan Duration, WorldOptions 
         };
     }
 
-    private static TimeSpan Time(SeededRandom random, double minMs, double maxMs) => TimeSpan.FromMilliseconds(Range(random, minMs, maxMs));
+    private static TimeSpan Time(SeededRandom random, double minMs, double maxMs) =>
+        TimeSpan.FromMilliseconds(Range(random, minMs, maxMs));
 
     private static long Range(SeededRandom random, double min, double max) =>
         (long)(random.Next(10) switch { 0 => min, 1 => max, _ => Math.Clamp(Math.Round(random.LogBetween(min, max)), min, max) });

@@ -47,7 +47,8 @@ public sealed class SoakTests(ITestOutputHelper output)
     [Fact]
     public void Nothing_piles_up_behind_a_disk_that_hangs()
     {
-        var settings = ThreeNodes(new LastingFault(LastingFaultKind.FailingDisk, 200 * Second, 0, 0), new(LastingFaultKind.NodeDown, 250 * Second, 2, 0));
+        var settings = ThreeNodes(new LastingFault(LastingFaultKind.FailingDisk, 200 * Second, 0, 0),
+            new(LastingFaultKind.NodeDown, 250 * Second, 2, 0));
 
         Assert.Empty(new SoakRun(settings, output.WriteLine).Run());
     }
@@ -105,7 +106,8 @@ public sealed class SoakTests(ITestOutputHelper output)
                 .. Enumerable.Range(0, 8).Select(static number => new ResourceSpec($"worker-{number}", "process", "{}")),
             ],
         };
-        return new SoakSettings(1, Hour, world, new NetworkOptions(), [new(LastingFaultKind.FailsEverywhere, 300 * Second, 0, Second), .. faults]);
+        return new SoakSettings(1, Hour, world, new NetworkOptions(),
+            [new(LastingFaultKind.FailsEverywhere, 300 * Second, 0, Second), .. faults]);
     }
 
     private sealed class Leaky
