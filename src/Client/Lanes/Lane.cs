@@ -118,7 +118,9 @@ internal sealed class Lane : IDisposable
         try
         {
             if (!TryHave(LengthBytes)) return false;
-            _lastLength = LengthBytes + BinaryPrimitives.ReadInt32LittleEndian(_in.AsSpan(_start));
+            uint length = BinaryPrimitives.ReadUInt32LittleEndian(_in.AsSpan(_start));
+            if (length > Array.MaxLength - LengthBytes) throw new InvalidDataException($"The daemon announced a response of {length} bytes.");
+            _lastLength = LengthBytes + (int)length;
             if (!TryHave(_lastLength)) return false;
             response = _in.AsSpan(_start, _lastLength)[LengthBytes..];
             _start += _lastLength;
@@ -165,6 +167,8 @@ internal sealed class Lane : IDisposable
         if (_start == _end || _in.Length - _start < bytes) MoveToBeginning();
         while (_end - _start < bytes)
         {
+            // The buffer grows as bytes arrive, so a damaged length cannot allocate gigabytes.
+            if (_end == _in.Length) Array.Resize(ref _in, (int)Math.Min(bytes, 8L * _in.Length));
             int count = Receive(_in.AsSpan(_end));
             if (count == 0) return false;
             _end += count;
@@ -175,7 +179,7 @@ internal sealed class Lane : IDisposable
     // The buffer grows with the responses; one that was made for very large ones goes when they end.
     private void MoveToBeginning()
     {
-        int wanted = _lastLength > ReadBytesMax ? Math.Max(_in.Length, _lastLength) : Math.Min(ReadBytesMax, Math.Max(_in.Length, 4 * _lastLength));
+        int wanted = _lastLength > ReadBytesMax ? Math.Max(_in.Length, ReadBytesMax) : Math.Min(ReadBytesMax, Math.Max(_in.Length, 4 * _lastLength));
         var to = wanted == _in.Length ? _in : GC.AllocateUninitializedArray<byte>(wanted);
         _in.AsSpan(_start, _end - _start).CopyTo(to);
         (_in, _start, _end) = (to, 0, _end - _start);

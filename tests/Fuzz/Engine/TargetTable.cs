@@ -16,7 +16,7 @@ internal static class TargetTable
         () => new WitnessHelloTarget(), () => new WitnessReportTarget(), () => new RoleTarget(),
         () => new UnitsTarget(), () => new DurationTarget(), () => new DaemonArgumentsTarget(), () => new CliArgumentsTarget(), () => new EndpointTarget(),
         () => new ResourceOperationTarget(), () => new ResourceStateTarget(), () => new LockOperationTarget(), () => new LockStateTarget(),
-        () => new LocalRequestTarget(), () => new KeeperCommandTarget(), () => new KeeperEventTarget(),
+        () => new LocalRequestTarget(), () => new LocalResponseTarget(), () => new KeeperCommandTarget(), () => new KeeperEventTarget(),
         () => new HistoryFileTarget(), () => new ReplayFileTarget(), () => new ReplayStepTarget(), () => new CrmTarget(), () => new CibTarget(),
     ];
 
