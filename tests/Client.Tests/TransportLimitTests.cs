@@ -97,7 +97,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task Names_beyond_the_rings_message_limit_are_refused_and_cost_no_other_lock(Transport transport)
     {
-        await using var small = new TransportCluster(nodes: 1, "ring: { message_max: 128KiB }\n");
+        await using var small = new TransportCluster(nodes: 1, "ring: { message_max: 64KiB }\n");
         await small.InitializeAsync();
         await using var client = small.Client(transport, 1);
         var fitting = await client.Locks.AcquireAsync(Names("fits", LockClient.TogetherMax)).WaitAsync(Patience);

@@ -55,7 +55,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
     /// <summary>The caller of <see cref="TryAsync"/> has gone without the answer.</summary>
     public async Task GiveBackAsync(Proto.TryLockResponse unheard)
     {
-        if (_sessions.TryGetValue(unheard.Session, out var program)) await ReleaseAsync(program, unheard.Request).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a ring that has stopped holds nothing
+        if (_sessions.TryGetValue(unheard.Session, out var program)) await ReleaseAsync(program, unheard.Request);
     }
 
     public async Task<Proto.ExtendLocksResponse> ExtendAsync(Proto.ExtendLocksRequest request, CancellationToken cancellationToken)

@@ -6,6 +6,7 @@ using Membership.Daemon.Streams.Lanes;
 using Membership.Dlm;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
+using Membership.KeeperContract;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
@@ -57,6 +58,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         try
         {
             var writing = program.WriteAllAsync(responseStream, context.CancellationToken);
+            writing.LogOnFailure("writing to a lock session");
             await await Task.WhenAny(reading, writing);
             isInOrder = reading.IsCompletedSuccessfully;
             if (program.End is { } why) throw LockErrors.Lost(why);
@@ -79,7 +81,8 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     public override async Task<Proto.TryLockResponse> TryLock(Proto.TryLockRequest request, ServerCallContext context)
     {
         var answer = await _called.TryAsync(request, context.CancellationToken);
-        if (answer.Granted is not null) context.OnUnanswered(() => _ = _called.GiveBackAsync(answer));   // nobody would know that he has the lock
+        if (answer.Granted is not null)
+            context.OnUnanswered(() => _called.GiveBackAsync(answer).LogOnFailure("releasing a lock whose grant was not delivered"));
         return answer;
     }
 
