@@ -47,7 +47,7 @@ internal static partial class PowerTimes
                 $"its timeouts come to {needed}s, and off_within is at most {Text(OffWithinMax)}; check that this is enough");
         var offWithin = TimeSpan.FromSeconds(Math.Min(needed, OffWithinMax.TotalSeconds));
         report(NoteKind.Difference,
-            $"its timeouts become off_within: {Text(offWithin)}. In a two-node cluster a failover can wait that long "
+            $"its timeouts become off_within: {Text(offWithin)}. In a two-node cluster a failover can wait twice that long "
             + "for the survivor's turn (fencing.delay), so lower it to what the device needs");
         return offWithin;
     }
