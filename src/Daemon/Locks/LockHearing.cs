@@ -60,8 +60,9 @@ internal static class LockHearing
             return;
         }
 
-        program.ExpectAnswersFor(node.Locks.CountOf(node.Locks.IdOf(session)) + asked.Count);
-        var answer = node.AcquireLocks(now, session, [.. asked.Select(one => LockRequests.Read(session, one))], effects);
+        LockOperation.Acquire[] operations = [.. asked.Select(one => LockRequests.Read(session, one))];
+        program.ExpectAnswersFor(node.Locks.CountOf(node.Locks.IdOf(session)) + operations.Length);
+        var answer = node.AcquireLocks(now, session, operations, effects);
         foreach (var one in asked) Answer(program, one.Request, answer);
     }
 
