@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Net.Sockets;
@@ -63,11 +64,10 @@ internal sealed class EarlierCluster : IAsyncDisposable
     {
         try
         {
-            // An orderly stop also ends the keepers and the resources.
+            // An orderly stop ends the resources. The keepers of these daemons would then idle for 20 s.
             foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
             await Task.WhenAll(_daemons.Select(daemon => daemon.ExitAsync(Product.HangLimit)));
-            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit,
-                () => !Directory.GetDirectories("/proc").Any(UsesFolder));
+            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit, () => KillKeepers() == 0);
         }
         finally
         {
@@ -77,15 +77,25 @@ internal sealed class EarlierCluster : IAsyncDisposable
         }
     }
 
-    private bool UsesFolder(string process)
+    // Only the processes that this cluster started name its temporary folder.
+    private int KillKeepers()
+    {
+        var all = Process.GetProcesses();
+        var keepers = Array.FindAll(all, UsesFolder);
+        foreach (var keeper in keepers) keeper.Kill();
+        foreach (var process in all) process.Dispose();
+        return keepers.Length;
+    }
+
+    private bool UsesFolder(Process process)
     {
         try
         {
-            return File.ReadAllText($"{process}/cmdline").Contains(Folder, StringComparison.Ordinal);
+            return File.ReadAllText($"/proc/{process.Id}/cmdline").Contains($"{Folder}/", StringComparison.Ordinal);
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
-            return false;   // not a process, or it has just ended
+            return false;   // it has just ended
         }
     }
 
