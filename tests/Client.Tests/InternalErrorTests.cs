@@ -55,6 +55,21 @@ public sealed class InternalErrorTests : IAsyncLifetime
         AssertNamed(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(Patience)));
     }
 
+    [Fact]
+    public async Task An_election_gives_up_when_the_daemon_fails_after_every_grant()
+    {
+        await using var client = Client(Socket);
+
+        var electing = client.Locks.ElectAsync(BrokenLocks.GrantedName, static (held, lost) =>
+        {
+            held.Write("leader"u8);
+            return Task.Delay(Timeout.Infinite, lost);
+        });
+
+        AssertNamed(await Assert.ThrowsAsync<MembershipException>(() => electing.WaitAsync(Patience)));
+        Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
+    }
+
     private static void AssertNamed(MembershipException failure)
     {
         Assert.Equal(MembershipReason.Internal, failure.Reason);
@@ -83,13 +98,24 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     private sealed class BrokenLocks(Func<Exception> fail) : LockService.LockServiceBase
     {
+        /// <summary>This lock is granted, and the defect strikes when its holder writes a value.</summary>
+        public const string GrantedName = "granted";
+
         public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream,
             ServerCallContext context)
         {
             await responseStream.WriteAsync(new HoldResponse { Opened = new LockOpened { Session = "session" } });
-            if (!await requestStream.MoveNext(context.CancellationToken)) return;
-            if (requestStream.Current.Resume is not null) await responseStream.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-            throw fail();
+            while (await requestStream.MoveNext(context.CancellationToken))
+            {
+                var request = requestStream.Current;
+                if (request.Resume is not null) await responseStream.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
+                await responseStream.WriteAsync(request switch
+                {
+                    { Ask: { } ask } => new HoldResponse { Time = new LockTime { Sent = ask.Sent, RunMs = 60_000 } },
+                    { Acquire: { Name: GrantedName } asked } => new HoldResponse { Granted = new() { Request = asked.Request, Token = 1 } },
+                    _ => throw fail(),
+                });
+            }
         }
     }
 

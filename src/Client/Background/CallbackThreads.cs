@@ -17,19 +17,22 @@ internal sealed class CallbackThreads
     /// <summary>Runs one callback on a thread of its own. Its exception goes to <see cref="BackgroundWork"/>.</summary>
     public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
 
-    /// <summary>
-    /// Cancels the sources. On return every token is cancelled; the task completes when all their callbacks have returned.
-    /// </summary>
+    /// <summary>Returns when every token of a <see cref="BeginCancel"/> is cancelled. Hold no lock that a callback could need.</summary>
+    public static void WaitUntilCancelled(IEnumerable<CancellationTokenSource> sources)
+    {
+        foreach (var source in sources) SpinWait.SpinUntil(() => source.IsCancellationRequested);
+    }
+
+    /// <summary>Starts to cancel the sources. The task completes when all their callbacks have returned.</summary>
     /// <remarks>
     /// <see cref="CancellationTokenSource.CancelAsync"/> would run the callbacks, and so cancel linked tokens, on the pool.
     /// </remarks>
-    public static Task Cancel(IReadOnlyCollection<CancellationTokenSource> sources)
+    public static Task BeginCancel(IReadOnlyCollection<CancellationTokenSource> sources)
     {
         if (sources.Count == 0) return Task.CompletedTask;
         var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var running = sources.Count;
         new CallbackThreads(sources.Select(CancellationOf)).StartThread();
-        foreach (var source in sources) SpinWait.SpinUntil(() => source.IsCancellationRequested);
         return finished.Task;
 
         Action CancellationOf(CancellationTokenSource source) => () =>
@@ -39,17 +42,23 @@ internal sealed class CallbackThreads
         };
     }
 
+    /// <summary>At the process's thread limit the caller does the work: a loss must be reported, even one callback after another.</summary>
     private void StartThread()
+    {
+        if (!TryStartThread()) Work();
+    }
+
+    private bool TryStartThread()
     {
         try
         {
             new Thread(Work) { IsBackground = true, Name = "membership callback" }.UnsafeStart();
+            return true;
         }
         catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
         {
-            // The process is at its thread limit. A loss must still be reported, even if one callback then waits for another.
             BackgroundWork.Report(refused);
-            Work();
+            return false;
         }
     }
 
@@ -57,7 +66,8 @@ internal sealed class CallbackThreads
     {
         while (TakeNext(out var spares) is { } callback)
         {
-            for (; spares > 0; spares--) StartThread();
+            while (spares > 0 && TryStartThread()) spares--;
+            lock (_gate) _free -= spares;   // those that could not be started
             BackgroundWork.Run(callback);
             lock (_gate) (_busy, _free) = (_busy - 1, _free + 1);
         }

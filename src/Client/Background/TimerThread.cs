@@ -11,8 +11,9 @@ internal sealed class TimerThread : TimeProvider
     private static readonly TimerThread Inline = new(static callback => callback());
     private static readonly TimerThread Detached = new(CallbackThreads.Run);
 
-    private readonly Lazy<Schedule> _schedule = new(static () => new Schedule());
     private readonly Action<Action> _invoke;
+    private Schedule? _schedule;   // not a Lazy, which would remember a refused thread start for ever
+    private object? _scheduleGate;
 
     private TimerThread(Action<Action> invoke) => _invoke = invoke;
 
@@ -25,7 +26,8 @@ internal sealed class TimerThread : TimeProvider
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         Action run = () => callback(state);
-        var timer = new Entry(_schedule.Value, () => _invoke(run));
+        var schedule = LazyInitializer.EnsureInitialized(ref _schedule, ref _scheduleGate, static () => new Schedule());
+        var timer = new Entry(schedule, () => _invoke(run));
         timer.Change(dueTime, period);
         return timer;
     }

@@ -20,6 +20,7 @@ internal sealed partial class ClusterSingletonService<T>(
             {
                 var held = await client.Locks.AcquireLeadershipAsync(name, stoppingToken).ConfigureAwait(false);
                 await using (held.ConfigureAwait(false)) await RunAsync(held, stoppingToken).ConfigureAwait(false);
+                if (held.InternalError is { } failure) LogNotObtained(logger, failure.Message);
                 last = "";
             }
             catch (MembershipException failure)

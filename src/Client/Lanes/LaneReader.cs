@@ -59,7 +59,17 @@ internal sealed class LaneReader : IDisposable
 
     public void Dispose() => _watch.Dispose();
 
-    private void Start() => new Thread(ReadAll) { IsBackground = true, Name = "membership read" }.Start();
+    private void Start()
+    {
+        try
+        {
+            new Thread(ReadAll) { IsBackground = true, Name = "membership read" }.Start();
+        }
+        catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
+        {
+            _ended.TrySetException(refused);   // the process is at its thread limit, and nobody reads the lane any more
+        }
+    }
 
     private void ReadAll()
     {

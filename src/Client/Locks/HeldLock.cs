@@ -55,6 +55,9 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>For so long it is held in any case; zero: it is not.</summary>
     internal TimeSpan Left => _session.LeftOf(_request, this);
 
+    /// <summary>The internal error that ended the lock's session; null if it has not ended, or for another reason.</summary>
+    internal MembershipException? InternalError => _session.Failure is { Reason: MembershipReason.Internal } failure ? failure : null;
+
     internal AskedLock Asked { get; }
 
     /// <summary>Created when somebody first asks to be notified of a loss. Guarded by the session's lock.</summary>

@@ -70,7 +70,11 @@ internal sealed class LockCall
     }
 
     /// <summary>The writer has stopped on a defect, so the lease cannot be renewed over this call.</summary>
-    private void Fail(Exception defect) => _session.OnEnded(this, MembershipException.Unexpected(defect, Operation));
+    private void Fail(Exception defect)
+    {
+        BackgroundWork.Report(defect);   // no caller may be waiting for it
+        _session.OnEnded(this, MembershipException.Unexpected(defect, Operation));
+    }
 
     private async Task ReadAsync()
     {
@@ -96,6 +100,7 @@ internal sealed class LockCall
         }
         catch (Exception defect)
         {
+            BackgroundWork.Report(defect);
             failure = MembershipException.Unexpected(defect, Operation);
         }
 

@@ -109,6 +109,7 @@ public sealed class LockClient : IAsyncDisposable
     public async Task ElectAsync(string name, Func<HeldLock, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
+        var errors = new InternalErrorSeries(_options);
         while (true)
         {
             var held = await AcquireLeadershipAsync(name, cancellationToken).ConfigureAwait(false);
@@ -125,6 +126,10 @@ public sealed class LockClient : IAsyncDisposable
                     // It was cancelled, and says so in its own way. Another one leads by now, or will.
                 }
             }
+
+            if (held.InternalError is not { } failure) continue;
+            errors.Add(_options.TimeProvider.GetElapsedTime(0));
+            if (errors.IsExhausted) throw failure;
         }
     }
 

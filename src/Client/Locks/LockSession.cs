@@ -29,6 +29,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private long _asked;        // the newest question that was answered, as a time stamp
     private TimeSpan _run;      // from then on
     private TimeSpan _askPause = AskPace.Shortest;
+    private Task _lostCallbacks = Task.CompletedTask;
     private int _granted;
     private bool _isOver;
     private bool _isClosing;
@@ -374,16 +375,18 @@ internal sealed partial class LockSession : IAsyncDisposable
     private Task Stop(MembershipException? failure)
     {
         List<AskedLock> waiting;
-        Task hearing;
+        HashSet<CancellationTokenSource> lost;
         lock (_gate)
         {
-            if (_isOver) return Task.CompletedTask;
+            if (_isOver) return _lostCallbacks;
             (_isOver, Failure) = (true, failure);
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
-            hearing = CallbackThreads.Cancel(_locks.Values.SelectMany(static entry => entry.Holder?.Loss?.Sources ?? []).ToHashSet());
+            lost = [.. _locks.Values.SelectMany(static entry => entry.Holder?.Loss?.Sources ?? [])];
+            _lostCallbacks = CallbackThreads.BeginCancel(lost);
         }
 
+        CallbackThreads.WaitUntilCancelled(lost);   // outside the lock, which callbacks take
         foreach (var entry in waiting) entry.Refuse(null);
-        return hearing;
+        return _lostCallbacks;
     }
 }

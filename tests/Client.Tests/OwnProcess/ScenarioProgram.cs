@@ -27,9 +27,8 @@ internal static class ScenarioProgram
     private static void Renew(MembershipClient client)
     {
         var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
-        BlockPool();
         using var isBlocking = new ManualResetEventSlim();
-        new Thread(() => _ = BlockAfterAcquiringAsync(client, "reader", isBlocking)) { IsBackground = true }.Start();
+        new Thread(() => _ = BlockReaderAndPoolAsync(client, isBlocking)) { IsBackground = true }.Start();
         isBlocking.Wait();
         for (var write = 0; write < 20_000; write++) held.Write(new byte[HeldLock.ValueBytesMax]);
 
@@ -96,9 +95,13 @@ internal static class ScenarioProgram
             .ContinueWith(static all => all.Exception, TaskScheduler.Default);
     }
 
-    private static async Task BlockAfterAcquiringAsync(MembershipClient client, string name, ManualResetEventSlim isBlocking)
+    /// <summary>A caller resumes on the reading thread only while earlier ones were quick, so this acquires locks until one does.</summary>
+    private static async Task BlockReaderAndPoolAsync(MembershipClient client, ManualResetEventSlim isBlocking)
     {
-        await client.Locks.AcquireAsync(name).ConfigureAwait(false);
+        for (var attempt = 0; Thread.CurrentThread.Name != "membership read"; attempt++)
+            await (await client.Locks.AcquireAsync($"reader {attempt}").ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+
+        BlockPool();
         isBlocking.Set();
         Thread.Sleep(Timeout.Infinite);
     }
