@@ -9,7 +9,12 @@ namespace Membership.Keeper;
 /// <param name="Trace">Null until it was started, and for types that leave none.</param>
 /// <param name="Group">Folder of the <see cref="ControlGroup"/> in which its programs are; null: none can be made here.</param>
 /// <param name="Exclusive">It must never run twice; null: nobody said, and it counts as true.</param>
-internal sealed record HoldRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, ProcessKey? Trace, string? Group = null, bool? Exclusive = null);
+internal sealed record HoldRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, ProcessKey? Trace, string? Group = null, bool? Exclusive = null)
+{
+    /// <summary>See <see cref="Resources.StopAttempt.RanBeforeStart"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool RanBeforeStart { get; init; }
+}
 
 /// <summary>The state file: what is held, for the case that this keeper ends before it.</summary>
 /// <param name="Boot">Processes of an earlier boot are gone, and others have their numbers.</param>

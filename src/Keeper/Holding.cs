@@ -150,7 +150,7 @@ internal sealed partial class Holding
         {
             if (isAdopted) _resource.Adopt(Record.Trace);
             else await _resource.StartAsync(cancellationToken);
-            Record = Record with { Trace = _resource.Trace };
+            Record = Record with { Trace = _resource.Trace, RanBeforeStart = _resource.RanBeforeStart };
             if (Record.State is HeldState.Starting && _resource.CheckInterval is not null)
             {
                 Become(HeldState.Starting, "was started; its check has not succeeded yet");

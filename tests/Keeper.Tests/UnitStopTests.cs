@@ -19,6 +19,8 @@ public class UnitStopTests
         case "$1" in
             start) touch running ;;
             run) touch running; exec sleep 1000 ;;
+            fork) touch running; sleep 1000 & echo $! >pid ;;
+            signal) sleep 0.3; kill "$(cat pid)" && rm running ;;
             crash) until [ -e crashes ]; do sleep 0.05; done; exit 1 ;;
             stop) touch stopping; sleep 0.3 || exit; while [ -e slow ]; do sleep 0.05 || exit; done; rm -f running ;;
         esac
@@ -34,6 +36,8 @@ public class UnitStopTests
     [InlineData(Daemon + "ExecStop=/bin/true\n" + Stop + "KillMode=process")]
     [InlineData(Attached + "ExecStopPost=DIR/workload stop")]
     [InlineData("ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'")]   // the client forwards SIGTERM
+    [InlineData("ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nExecStopPost=/bin/true")]
+    [InlineData("Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload fork\nExecStop=DIR/workload signal")]
     public async Task Stop_commands_run_to_their_end_when_the_lease_expires(string unit)
     {
         await using var node = await Node.StartAsync(unit);
@@ -176,6 +180,18 @@ public class UnitStopTests
         Assert.Equal("0", node.Show("MainPID"));
     }
 
+    [SystemdTheory]
+    [InlineData("ExecStart=DIR/supervisord run\nExecStop=DIR/supervisorctl missing")]
+    [InlineData("ExecStart=/bin/sh -c 'systemctl is-active other; exec DIR/workload run'")]
+    public async Task A_unit_that_only_resembles_a_client_is_an_ordinary_daemon(string unit)
+    {
+        await using var node = await Node.StartAsync(unit);
+
+        node.Systemd.Say("kill", "--signal=SIGKILL", "app");
+
+        Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
+    }
+
     [SystemdFact]
     public async Task The_failed_stop_of_a_part_keeps_the_hold()
     {
@@ -229,7 +245,7 @@ public class UnitStopTests
             var node = new Node(systemd, keeper, await keeper.GreetAsync());
             try
             {
-                foreach (var name in new[] { "workload", "docker" }) await keeper.WriteAsync(name, Workload);
+                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteAsync(name, Workload);
                 string Text(string lines) => $"[Service]\n{lines.Replace("DIR", keeper.Directory, StringComparison.Ordinal)}\n";
                 if (part is not null) systemd.Describe("part.service", Text(part));
                 systemd.Describe("app.service", Text(unit));

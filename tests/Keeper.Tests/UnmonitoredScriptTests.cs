@@ -75,14 +75,16 @@ public class UnmonitoredScriptTests
         Assert.False((await daemon.StoppedAsync(1)).Failed);
     }
 
-    [Fact]
-    public async Task A_new_keeper_adopts_a_started_script_without_calling_it()
+    [Theory]
+    [InlineData("exit 0", "", "status start stop")]
+    [InlineData("echo OK", Exclusive, "status stop")]   // its status always reports a running service
+    public async Task A_new_keeper_adopts_a_started_script_without_calling_it(string body, string more, string calls)
     {
         await using var keeper = await KeeperRun.StartAsync();
-        var script = await WriteAsync(keeper, "exit 0");
+        var script = await WriteAsync(keeper, body);
         await using (var daemon = await keeper.GreetAsync())
         {
-            await daemon.StartAsync("helper", 1, Settings(script, ""), type: "script");
+            await daemon.StartAsync("helper", 1, Settings(script, more), type: "script");
             await daemon.RunsAsync(1);
         }
 
@@ -92,7 +94,7 @@ public class UnmonitoredScriptTests
         await next.StopAsync("helper", 1);
 
         Assert.False((await next.StoppedAsync(1)).Failed);
-        Assert.Equal("status start stop", await CallsAsync(script));
+        Assert.Equal(calls, await CallsAsync(script));
     }
 
     [Fact]

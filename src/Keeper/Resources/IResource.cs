@@ -18,6 +18,9 @@ internal interface IResource
     /// <summary>What a later keeper needs to find it again; null when its record says enough.</summary>
     ProcessKey? Trace { get; }
 
+    /// <summary>See <see cref="StopAttempt.RanBeforeStart"/>. Recorded for a later keeper.</summary>
+    bool RanBeforeStart => false;
+
     /// <summary>Starts it. After <see cref="LetGo"/> it must refuse.</summary>
     /// <exception cref="ResourceException">It cannot be started.</exception>
     Task StartAsync(CancellationToken cancellationToken);

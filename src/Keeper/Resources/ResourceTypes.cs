@@ -49,7 +49,10 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
         new(IpSettings.Parse(record.Settings), cards, address => new LeasedGuard(address, _guards.After(watch.Breaks), _guards), _segments, say);
 
     private ServiceResource CreateService(HoldRecord record, IService service, ServiceTimes times) =>
-        new(service, times, Mark(record), ControlGroup.Find(record.Group), children, () => new ServiceOutput(Open(record)), text => log.Say($"{record.Name}: {text}"));
+        new(service, times, Mark(record), ControlGroup.Find(record.Group), children, () => new ServiceOutput(Open(record)), text => log.Say($"{record.Name}: {text}"))
+        {
+            RanBeforeStart = record.RanBeforeStart,
+        };
 
     /// <summary>Keepers of other directories may use the same holds.</summary>
     private string Mark(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";

@@ -37,7 +37,6 @@ internal sealed class ServiceResource : IResource
     private Task<bool>? _finding;
     private volatile ControlGroup? _unit;   // in which systemd has it; null: it does not
     private bool _isBegun;
-    private bool _ranBeforeStart;
     private bool _hadSomebody;   // at some time since this keeper has it
     private int? _restarts;   // by its own manager, as it said last
 
@@ -61,6 +60,8 @@ internal sealed class ServiceResource : IResource
 
     public ProcessKey? Trace => null;
 
+    public bool RanBeforeStart { get; set; }
+
     private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output is opened first");
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -74,7 +75,7 @@ internal sealed class ServiceResource : IResource
         _units.Begin();
         if (before.State == ServiceState.Running)
         {
-            _ranBeforeStart = true;
+            RanBeforeStart = true;
             _say($"{_service.Name} runs already; from now on the cluster stops it too");
             await FindUnitOnceAsync(cancellationToken);
             return;
@@ -287,10 +288,11 @@ internal sealed class ServiceResource : IResource
             if (_tidyLimit * 2 <= TidyLimitMax) _tidyLimit *= 2;
         }
 
+        if (!hasEnded && isOver && _units.IsStopCommandRunning) return false;   // systemd limits it by TimeoutStopSec=
         if (hasEnded && WasCutShort(await stopping, isOver)) return false;
         var answer = hasEnded
             ? await _service.ConfirmStopAsync(
-                new StopAttempt(await stopping, isOver, _ranBeforeStart), () => AskAsync(CancellationToken.None))
+                new StopAttempt(await stopping, isOver, RanBeforeStart), () => AskAsync(CancellationToken.None))
             : new ServiceAnswer(ServiceState.Running, "does not stop");
         if (answer.State == ServiceState.Stopped)
         {

@@ -21,13 +21,19 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
         "virsh", "qm", "pct", "xl", "VBoxManage", "vboxmanage", "vmrun", "machinectl", "systemctl", "systemd-run", "supervisorctl",
     ];
 
+    /// <summary>Without one of these, a call of systemctl is only a query.</summary>
+    private static readonly string[] ControlVerbs = ["start", "stop", "restart", "reload-or-restart", "kill", "isolate", "--now"];
+
     /// <summary>Whether systemd has a record of its end.</summary>
     public bool HasRun => Code is "exited" or "killed" or "dumped";
 
     public bool HasSucceeded => Code == "exited" && (Status == "0" || IgnoresErrors);
 
     /// <summary>Whether it calls a container engine, a hypervisor or another service manager.</summary>
-    public bool CallsManager => Wrappers.Contains(Program) ? Words.Any(Clients.Contains) : Clients.Contains(Program);
+    public bool CallsManager => Wrappers.Contains(Program) ? Words.Any(IsClient) : IsClient(Program);
+
+    /// <summary>Whether it runs supervisord itself, whose programs are then inside the unit.</summary>
+    public bool RunsSupervisor => Words.Contains("supervisord");
 
     /// <summary>Whether it does nothing but send a signal to the main process.</summary>
     public bool OnlySignals => Program == "kill" && Line.Contains("MAINPID", StringComparison.Ordinal);
@@ -35,6 +41,8 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
     /// <summary>The result, to follow the name of the setting in a sentence.</summary>
     public string Outcome =>
         !HasRun ? "has not run" : Code == "exited" ? $"failed with exit code {Status}" : $"was killed by signal {Status}";
+
+    private bool IsClient(string word) => Clients.Contains(word) && (word != "systemctl" || Words.Any(ControlVerbs.Contains));
 
     private string Program => Words.FirstOrDefault() ?? "";
 

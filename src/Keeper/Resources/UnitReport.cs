@@ -54,9 +54,15 @@ internal sealed class UnitReport
     public bool NeedsStopCommands => !Declares("internal") && _stop.Concat(_cleanup).Any(static command => !command.OnlySignals);
 
     /// <summary>Whether only its main process can end the external workload, by forwarding systemd's SIGTERM.</summary>
-    public bool NeedsTermination => HasExternalWorkload && !HasNoMainProcess && !NeedsStopCommands;
+    public bool NeedsTermination =>
+        HasExternalWorkload && !HasNoMainProcess
+        && _stop.All(static command => command.OnlySignals) && !_cleanup.Any(static command => command.CallsManager);
 
-    private bool CallsManager => _start.Concat(StopCommands).Any(static command => command.CallsManager);
+    /// <summary>Whether its stop commands may fail, and so prove nothing, if they find the unit's processes already killed.</summary>
+    public bool NeedsProcessesToStop => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && Text("Type") == "oneshot";
+
+    private bool CallsManager =>
+        !_start.Any(static command => command.RunsSupervisor) && _start.Concat(StopCommands).Any(static command => command.CallsManager);
 
     private IReadOnlyList<UnitCommand> StopCommands => _stop.Count > 0 ? _stop : _cleanup;
 
@@ -83,7 +89,8 @@ internal sealed class UnitReport
     public string? Doubt(long since, bool wasStartInterrupted)
     {
         if (State != "failed" || !HasExternalWorkload || Number("InactiveEnterTimestampMonotonic") < since) return null;
-        if (StopCommands.Count == 0) return WasKilled && !HasNoMainProcess ? "it was killed and has no ExecStop" : null;
+        if (NeedsTermination && WasKilled) return "it was killed and has no ExecStop";
+        if (StopCommands.Count == 0) return null;
         if (Text("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
 
         // systemd skips ExecStop when a start fails or the main process exits with an error. The program has then reported the end itself.

@@ -23,6 +23,9 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
     private ImmutableDictionary<string, UnitReport?> _units = ImmutableDictionary<string, UnitReport?>.Empty;   // with the latest report
     private long _since;
 
+    /// <summary>Whether a stop command was running at the latest report.</summary>
+    public bool IsStopCommandRunning => _units.Values.Any(static report => report is { StopProcess: not 0 });
+
     /// <summary>The resource starts now: earlier failures of its units are not its own.</summary>
     public void Begin() => _since = LeasePage.Now / NanosecondsPerMicrosecond;
 
@@ -131,6 +134,12 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
         IEnumerable<ProcessKey> Keys(Func<int, bool> which) => processes.Select(static each => each.Key).Where(key => which(key.Id));
         lock (_gate)
         {
+            if (report.NeedsProcessesToStop && (report.State == "active" || report.StopProcess != 0))
+            {
+                ProcessFamily.Signal(Keys(static _ => true), report.StopProcess != 0 ? Posix.SignalContinue : Posix.SignalStop);
+                return;
+            }
+
             ProcessFamily.Signal(Keys(id => id == paused), Posix.SignalStop);   // first, or it would exit when its children are killed
             ProcessFamily.Signal(Keys(id => id != paused && !stopping.Contains(id)), Posix.SignalKill);
             ProcessFamily.Signal(Keys(stopping.Contains), Posix.SignalContinue);

@@ -14,6 +14,8 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public ProcessKey? Trace => service.Trace;
 
+    public bool RanBeforeStart => service.RanBeforeStart;
+
     public bool IsPossible => service.IsPossible;
 
     public Task StartAsync(CancellationToken cancellationToken) => service.StartAsync(cancellationToken);
