@@ -77,6 +77,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         Assert.All(await Task.WhenAll(readers).WaitAsync(Patience), reader => Assert.True(reader.IsHeld));
     }
 
+    [Trait("Depth", "system")]
     [Theory]
     [MemberData(nameof(Transports))]
     public async Task A_hundred_thousand_locks_are_requested_at_the_same_time(Transport transport)
@@ -109,6 +110,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         Assert.True(fitting[0].IsHeld);
     }
 
+    [Trait("Depth", "system")]
     [Fact]
     public async Task A_joining_node_receives_a_lock_table_that_exceeds_the_rings_message_limit()
     {

@@ -12,6 +12,9 @@ public class UnitStopTests
     private const string Daemon = "ExecStart=DIR/workload run\n";
     private const string Stop = "ExecStop=DIR/workload stop\n";
 
+    /// <summary>A client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.</summary>
+    private const string Forwarding = "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
+
     /// <summary>Its stop waits as long as there is a file <c>slow</c>.</summary>
     private const string Workload = """
         #!/bin/sh
@@ -35,8 +38,8 @@ public class UnitStopTests
     [InlineData(Daemon + Stop + "KillMode=none")]
     [InlineData(Daemon + "ExecStop=/bin/true\n" + Stop + "KillMode=process")]
     [InlineData(Attached + "ExecStopPost=DIR/workload stop")]
-    [InlineData("ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'")]   // the client forwards SIGTERM
-    [InlineData("ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nExecStopPost=/bin/true")]
+    [InlineData(Forwarding)]
+    [InlineData(Forwarding + "ExecStopPost=/bin/true")]
     [InlineData("Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload fork\nExecStop=DIR/workload signal")]
     public async Task Stop_commands_run_to_their_end_when_the_lease_expires(string unit)
     {
@@ -68,6 +71,7 @@ public class UnitStopTests
         await node.ResetAsync();
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task An_unproven_stop_starves_the_watchdog_and_outlasts_a_keeper_restart_and_a_reload_of_systemd()
     {
@@ -90,6 +94,7 @@ public class UnitStopTests
         await watchdog.IsFedAsync();
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task A_running_stop_command_survives_the_end_of_the_lease_and_a_keeper_restart()
     {
@@ -109,6 +114,7 @@ public class UnitStopTests
         Assert.False(node.Has("running"));
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task A_keeper_that_starts_after_the_lease_reports_a_failed_stop_to_the_daemon()
     {
@@ -133,6 +139,7 @@ public class UnitStopTests
         await node.ResetAsync();
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task A_client_that_exits_with_an_error_has_reported_the_end_of_its_workload()
     {
@@ -143,6 +150,7 @@ public class UnitStopTests
         Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task A_start_that_fails_by_itself_is_not_a_failed_stop()
     {
@@ -151,6 +159,7 @@ public class UnitStopTests
         Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task A_start_that_the_end_of_the_lease_interrupts_keeps_the_hold()
     {
@@ -163,6 +172,7 @@ public class UnitStopTests
         await node.ResetAsync();
     }
 
+    [Trait("Depth", "system")]
     [SystemdTheory]
     [InlineData("stop")]
     [InlineData("lease")]
@@ -192,6 +202,7 @@ public class UnitStopTests
         Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
     }
 
+    [Trait("Depth", "system")]
     [SystemdFact]
     public async Task The_failed_stop_of_a_part_keeps_the_hold()
     {

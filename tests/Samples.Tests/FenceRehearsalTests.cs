@@ -18,6 +18,7 @@ public sealed partial class FenceRehearsalTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    [Trait("Depth", "system")]
     [Fact]
     public void A_frozen_node_is_fenced_by_the_sample_agent_and_stays_off()
     {
