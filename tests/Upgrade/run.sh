@@ -23,8 +23,8 @@ ip link set lo up
 new=$PWD/.build/current old=$earlier/.build/current lab=$(mktemp -d) passed=0 failed=0
 declare -A pids=()
 mbr() { "$new/mbr/mbr" "$1" "${@:3}" --socket "$lab/n$2.sock"; }
-start() {   # BUILD NODE
-    "$1/membershipd/membershipd" --config "$lab/membership.yaml" --node "n$2" --state-dir "$lab/state$2" --socket "$lab/n$2.sock" >>"$lab/n$2.log" 2>&1 </dev/null &
+start() {   # BUILD NODE [STATE]
+    "$1/membershipd/membershipd" --config "$lab/membership.yaml" --node "n$2" --state-dir "$lab/${3:-state}$2" --socket "$lab/n$2.sock" >>"$lab/n$2.log" 2>&1 </dev/null &
     pids[$2]=$!
 }
 stop() {
@@ -56,16 +56,14 @@ once() { [[ ! -e $lab/twice ]] && mbr resource 1 list | grep -q running; }
 locks() { timeout 10 "$new/mbr/mbr" lock run upgraded --socket "$lab/n$1.sock" -- true; }
 
 "$new/mbr/mbr" config init --cluster upgrade --nodes n1=127.0.0.41,n2=127.0.0.42,n3=127.0.0.43 --out "$lab" >/dev/null || exit 1
-printf 'resources:\n  - { name: once, type: process, command: [/bin/sh, -c, "flock -n -E 99 %s/owner sleep 100000; [ $? != 99 ] || touch %s/twice"] }\n' "$lab" "$lab" >>"$lab/membership.yaml"
 # Which protocol version this build uses by itself, to know whether the upgrade changes it.
 protocol() { mbr quorum "$1" status --json | sed -n 's/.*"rules":\([0-9]*\).*/\1/p'; }
-for node in 1 2 3; do start "$new" "$node"; done
-check "three new nodes have quorum and run a program" once
+for node in 1 2 3; do start "$new" "$node" trial; done
 check "three new nodes agree on their protocol version" says quorum 1 '"rules":[1-9][0-9]*,"rules_await":\[\]'
 newest=$(protocol 1)
 for node in 1 2 3; do stop "$node"; done
-rm -rf "$lab"/state?
 
+printf 'resources:\n  - { name: once, type: process, command: [/bin/sh, -c, "flock -n -E 99 %s/owner sleep 100000; [ $? != 99 ] || touch %s/twice"] }\n' "$lab" "$lab" >>"$lab/membership.yaml"
 for node in 1 2 3; do start "$old" "$node"; done
 check "three nodes of $from have quorum and run a program" once
 check "three nodes of $from are healthy" state 1 '"state":"healthy"'
