@@ -116,6 +116,13 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The links, for status only.</summary>
     public LinkLayer Links => _links;
 
+    /// <summary>The reachable nodes, by their positions in the host's latest configuration, which the links may not have adopted yet.</summary>
+    public NodeSet Reachable => _wiring.ForHost(_links.Reachable);
+
+    /// <summary>The status of the peers, with positions as in <see cref="Reachable"/>.</summary>
+    public IReadOnlyList<PeerStatus> DescribePeers(Instant now) =>
+        [.. _links.Describe(now).Select(peer => peer with { Hears = _wiring.ForHost(peer.Hears) })];
+
     /// <summary>Messages of quorum that broke the format since the start. Anything but zero: another node runs an incompatible version, or a defect.</summary>
     public long QuorumMalformed => _quorum.Malformed;
 

@@ -59,7 +59,8 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         totem.Reconfigure(_now, nextTotem, this);
     }
 
-    private NodeSet ForHost(NodeSet set) => ReferenceEquals(_nodes, _hostNodes) ? set : _hostNodes.Translate(set, _nodes);
+    /// <summary>Translates a set of the cores into the positions of the host's latest configuration.</summary>
+    public NodeSet ForHost(NodeSet set) => ReferenceEquals(_nodes, _hostNodes) ? set : _hostNodes.Translate(set, _nodes);
 
     private TotemFact ForHost(TotemFact fact) => ReferenceEquals(_nodes, _hostNodes) ? fact : fact switch
     {

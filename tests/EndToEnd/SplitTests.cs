@@ -13,6 +13,9 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
 
     private static readonly TimeSpan CutStep = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Detects a hang. The system tests start five daemons up to twelve times in one test.</summary>
+    private const int CutsLimitMilliseconds = 600_000;
+
     /// <summary>Every tenth moment is looked at, all of them in the system tests; the suite start-split has all moments each time, in virtual time.</summary>
     private static readonly int CutEvery = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
 
@@ -114,15 +117,15 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
         Assert.Matches("^two sides were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$", told.Message);
     }
 
-    [RootFact]
+    [RootFact(Timeout = CutsLimitMilliseconds)]
     public Task A_cut_in_the_first_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(0, 10);
 
     [Trait("Depth", "system")]
-    [RootFact]
+    [RootFact(Timeout = CutsLimitMilliseconds)]
     public Task A_cut_in_the_second_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(10, 20);
 
     [Trait("Depth", "system")]
-    [RootFact]
+    [RootFact(Timeout = CutsLimitMilliseconds)]
     public Task A_cut_in_the_third_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(20, 31);
 
     /// <summary>

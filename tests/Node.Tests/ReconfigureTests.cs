@@ -96,6 +96,21 @@ public sealed class ReconfigureTests
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal(3, cluster[number].Core.View!.Members.Count));
     }
 
+    [Fact]
+    public void While_a_reconfiguration_waits_status_uses_the_positions_of_the_new_configuration()
+    {
+        var cluster = new Machines(New);
+        cluster.Form(1, 2, 3, 4);
+        var node = cluster[2].Core;
+        var reachable = node.Reachable;
+
+        cluster[2].Reconfigure(Old);   // node 1 is still a member, so the links keep the larger table
+
+        Assert.Equal(reachable, node.Links.Reachable);
+        Assert.Equal(Old.Translate(reachable, New), node.Reachable);
+        Assert.All(node.DescribePeers(cluster.Now), static peer => Assert.Equal(peer.Hears & Old.All, peer.Hears));
+    }
+
     private static void AssertNothingIsLost(Machines cluster, params int[] numbers)
     {
         Assert.All(numbers, number => Assert.Equal(cluster.Sent, cluster[number].Delivered.Count));
