@@ -144,9 +144,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (held.Loss?.Known is { } known) return known;
-            if (!IsHolder(request, held)) return CancellationToken.None;   // it was given back
-            return _isOver ? new CancellationToken(true) : (held.Loss ??= new LossSignals()).CreateLost();
+            var known = held.Loss?.Known;
+            if (!IsHolder(request, held)) return known ?? CancellationToken.None;   // it was given back
+            if (!_isOver) return known ?? (held.Loss ??= new LossSignals()).CreateLost();
+
+            // Tokens are cancelled on several threads. A caller that has seen the loss of one lock must see that of all.
+            return known is { IsCancellationRequested: true } cancelled ? cancelled : new CancellationToken(true);
         }
     }
 
