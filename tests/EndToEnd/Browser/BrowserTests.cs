@@ -76,7 +76,8 @@ public sealed class BrowserTests
 
     private static Process Open(string url)
     {
-        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(DaemonProgram.RepositoryRoot, "docs", "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
+        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(DaemonProgram.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
         return Process.Start(start)!;   // null only with a shell
     }
