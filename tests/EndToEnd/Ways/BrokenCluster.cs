@@ -9,7 +9,9 @@ namespace Membership.EndToEnd.Ways;
 internal sealed class BrokenCluster : IAsyncDisposable
 {
     private const string Service = "10.98.0.100";
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(40);
+
+    /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60 + 40);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(300);   // each look starts two programs
 
     private readonly BootedMachines _machines;
