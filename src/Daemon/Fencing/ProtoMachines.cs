@@ -38,7 +38,7 @@ internal sealed class ProtoMachines(CurrentConfiguration configuration, ProtoQuo
             State = state,
             Text = names.WithNames(Sentence(state, machine, node.Name)),
             Devices = { node.Fence.SelectMany(static (level, index) => level.Select(device => Of(device, index + 1))) },
-            Reach = { machine.Means.Select(means => new Proto.PowerReach { Node = means.Key.Value, MaySwitchOff = means.Value.MayShoot, Answers = means.Value.Answers, Asked = means.Value.Reason.Length > 0, Reason = names.WithNames(means.Value.Reason) }) },
+            Reach = { machine.Means.Select(means => new Proto.PowerReach { Node = means.Key.Value, MaySwitchOff = means.Value.MayShoot, Answers = means.Value.Answers, Asked = means.Value.WasAsked, Reason = names.WithNames(means.Value.Reason) }) },
             WatchdogMs = (uint)machine.Watchdog.TotalMilliseconds,
             SwitchedOffBy = machine.Shooter?.Value ?? 0u,
             TimesOff = (uint)machine.Shots.Count,
