@@ -2,7 +2,7 @@
 # Builds everything and runs all tests. Last line: "N passed, N failed, N skipped". Exit 0 only when all is well.
 #   ./test.sh                    everything that guards a commit, in less than 25 minutes on two cores
 #   ./test.sh STAGE...           only these stages, after an incremental build
-#   ./test.sh system [PART...]   the slow tests on real systems (tests/system.sh), as root; about an hour
+#   ./test.sh system [PART...]   the slow tests on real systems (tests/system/parts.sh), as root; about an hour
 #   ./test.sh deep               the long searches, for hours; writes docs/proof.md
 # Stages and tests read the mode from MEMBERSHIP_TEST_DEPTH: commit, system or deep.
 #
@@ -23,15 +23,15 @@ coyote_iterations=5                   # of each suite again, on Microsoft Coyote
 fuzz_executions=1000000               # inputs, shared by all parsers
 hang_limit=6min                       # a test project that says nothing for so long is stopped and has failed
 results=$PWD/.build/test-results
-daemons='^tests/EndToEnd/'                # test projects of real daemons in network namespaces
-users='^tests/(Packages|Samples)\.Tests/'  # those of programs that users write
-cores='^tests/((Cpg|Invariants|Links|Node|Quorum|Repo|Scenarios|Totem)\.Tests|Fuzz|Simulation|coyote)/'   # those whose time is virtual
-starters='^tests/(EndToEnd|(Cli|Keeper|Packages|Samples)\.Tests)/'   # those that start many programs for a few seconds each
-soak_seeds=20 soak_time=6h            # the soak stage; the default suite has a short version in tests/Simulation
+daemons='^tests/system/EndToEnd/'                # test projects of real daemons in network namespaces
+users='^tests/integration/(Packages|Samples)\.Tests/'  # those of programs that users write
+cores='^tests/(unit/(Cpg|Invariants|Links|Node|Quorum|Repo|Scenarios|Totem)\.Tests|tools|coyote)/'   # those whose time is virtual
+starters='^tests/(system|integration/(Cli|Keeper|Packages|Samples)\.Tests)/'   # those that start many programs for a few seconds each
+soak_seeds=20 soak_time=6h            # the soak stage; the default suite has a short version in tests/tools/Simulation
 test_filter='Depth!=system'
 
-# shellcheck source=tests/system.sh
-source tests/system.sh
+# shellcheck source=tests/system/parts.sh
+source tests/system/parts.sh
 
 depth=commit stages=("$@")
 case "${1:-}" in
@@ -81,9 +81,9 @@ stage_packages() {
     echo "0 passed, 0 failed, 0 skipped"
 }
 
-# The foreign gRPC implementation of tests/Grpc.Tests and what drives a browser, in the versions of their lock file.
+# The foreign gRPC implementation of tests/integration/Grpc.Tests and what drives a browser, in the versions of their lock file.
 interop_packages() {
-    local from=tests/Grpc.Tests/Interop to=.build/interop
+    local from=tests/integration/Grpc.Tests/Interop to=.build/interop
     command -v npm >/dev/null || return 1
     cmp -s "$from/package-lock.json" "$to/installed" && return 0
     mkdir -p "$to" && cp "$from/package.json" "$from/package-lock.json" "$to/" &&
@@ -118,7 +118,7 @@ stage_build() {
     echo "0 passed, 0 failed, 0 skipped"
 }
 
-# What the build and tests/Repo.Tests see each time, as the formatter itself sees it.
+# What the build and tests/unit/Repo.Tests see each time, as the formatter itself sees it.
 stage_format() {
     dotnet format Membership.sln --verify-no-changes --no-restore || return 1
     echo "0 passed, 0 failed, 0 skipped"
@@ -163,7 +163,7 @@ run_test_project() {
 # Runs the test projects whose path grep lets through with these options. A shell of its own: what other stages took is not counted.
 run_test_projects() (
     passed_sum=0 failed_sum=0 skipped_sum=0
-    for project in $(grep -l '<IsTestProject>true' tests/*/*.csproj tests/*/*/*.csproj | grep "$@"); do run_test_project "$project"; done
+    for project in $(grep -l '<IsTestProject>true' tests/*/*/*.csproj | grep "$@"); do run_test_project "$project"; done
     echo "$passed_sum passed, $failed_sum failed, $skipped_sum skipped"
     ((failed_sum == 0))
 )
@@ -178,7 +178,7 @@ stage_lint() { scripts/lint.sh; }
 # A failing seed prints the command that replays it. The campaign counts as one test.
 stage_campaign() {
     echo "simulator: $campaign_seeds seeds from base $MEMBERSHIP_TEST_SEED"
-    if DOTNET_GCHeapHardLimit=0x180000000 dotnet tests/Simulation/bin/Release/net10.0/Membership.Simulation.dll --seeds "$campaign_seeds" --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)"; then
+    if DOTNET_GCHeapHardLimit=0x180000000 dotnet tests/tools/Simulation/bin/Release/net10.0/Membership.Simulation.dll --seeds "$campaign_seeds" --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)"; then
         echo "1 passed, 0 failed, 0 skipped"
     else
         echo "0 passed, 1 failed, 0 skipped"
@@ -188,7 +188,7 @@ stage_campaign() {
 
 # Long runs in virtual time with faults that nobody repairs. Counts as one test.
 stage_soak() {
-    dotnet tests/Simulation/bin/Release/net10.0/Membership.Simulation.dll --soak "$soak_time" --seeds "$soak_seeds" --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" ||
+    dotnet tests/tools/Simulation/bin/Release/net10.0/Membership.Simulation.dll --soak "$soak_time" --seeds "$soak_seeds" --base "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" ||
         { echo "0 passed, 1 failed, 0 skipped"; return 1; }
     echo "1 passed, 0 failed, 0 skipped"
 }
@@ -250,7 +250,7 @@ add_up() {
 # Fresh inputs against every parser; a failing one is kept and the command printed that runs it again. Counts one test per target.
 stage_fuzz() {
     local out=.build/fuzz.log well failed void code
-    dotnet tests/Fuzz/bin/Release/net10.0/Membership.Fuzz.dll --executions "$fuzz_executions" --jobs "$(nproc)" --seed "$MEMBERSHIP_TEST_SEED" --keep .build/fuzz-failures | tee "$out"
+    dotnet tests/tools/Fuzz/bin/Release/net10.0/Membership.Fuzz.dll --executions "$fuzz_executions" --jobs "$(nproc)" --seed "$MEMBERSHIP_TEST_SEED" --keep .build/fuzz-failures | tee "$out"
     code=${PIPESTATUS[0]}
     read -r well failed void <<<"$(tail -n 1 "$out" | sed -n 's/.*, \([0-9]*\) targets well, \([0-9]*\) failed, \([0-9]*\) void$/\1 \2 \3/p')"
     echo "${well:-0} passed, $((${failed:-0} + ${void:-0} + (${#well} == 0))) failed, 0 skipped"

@@ -30,7 +30,7 @@ internal sealed class Machine : IDisposable
         while :; do sleep 3600; done
         """;
 
-    /// <summary>What the stand-in of a power device (tests/StandIns) says of the machine.</summary>
+    /// <summary>What the stand-in of a power device (tests/support/StandIns) says of the machine.</summary>
     private const string PowerFile = "/power.1";
 
     private readonly TestBed _bed;

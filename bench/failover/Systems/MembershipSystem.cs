@@ -89,7 +89,7 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
     };
 
     private static string Fence(Machine machine) =>
-        $", fence: {{ agent: {DaemonProgram.RepositoryRoot}/tests/StandIns/fence_standin, cuts: power, ip: {machine.Name}, plug: 1, state_dir: {machine.Folder} }}";
+        $", fence: {{ agent: {DaemonProgram.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: {machine.Name}, plug: 1, state_dir: {machine.Folder} }}";
 
     private string Resources(TestBed bed)
     {

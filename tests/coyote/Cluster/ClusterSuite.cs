@@ -20,7 +20,7 @@ public sealed class ClusterSuite
     /// <summary>Lower case, words joined by hyphens.</summary>
     public string Name { get; }
 
-    /// <summary>What must hold after every step. All suites check the rules of tests/Invariants; here is what this one is after.</summary>
+    /// <summary>What must hold after every step. All suites check the rules of tests/support/Invariants; here is what this one is after.</summary>
     public string Safety { get; }
 
     /// <summary>What must become true once faults have ended.</summary>

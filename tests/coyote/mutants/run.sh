@@ -8,8 +8,8 @@
 #   NAME            only bugs whose file name begins so (01, 07-safe, ...)
 #
 # The first line of a bug names who should find it, cheapest first, for example:
-#   # finder: unit:tests/Quorum.Tests simulator
-#   simulator[:MIX]         fresh seeds of tests/Simulation, with --MIX (fencing, owners, contention)
+#   # finder: unit:tests/unit/Quorum.Tests simulator
+#   simulator[:MIX]         fresh seeds of tests/tools/Simulation, with --MIX (fencing, owners, contention)
 #   unit:PROJECT[:NAME]     the tests of a project, or those of it whose full name contains NAME
 #   explorer:SUITE          that suite of tests/coyote
 # A bug without such a line is refused. The control, each finder on the tree as it is (where it could go on for ever, for a
@@ -74,7 +74,7 @@ restore() { cp -r "control/$1/bin" "$1/"; }
 
 project_of() {
     case "$1" in
-        simulator | simulator:*) echo tests/Simulation ;;
+        simulator | simulator:*) echo tests/tools/Simulation ;;
         unit:*) cut -d: -f2 <<< "$1" ;;
         explorer:*) echo tests/coyote/Runner ;;
         *) return 1 ;;
@@ -106,7 +106,7 @@ simulate() {
         [[ $(grep -m1 '^FAILED seed' run.log || true) =~ ^FAILED\ seed\ ([0-9]+):\ ([^:]+):\ (.*) ]] || return 1
         seed=${BASH_REMATCH[1]} what="${BASH_REMATCH[2]}: ${BASH_REMATCH[3]} (seed $seed)"
         [[ $1 != control/* ]] || { skipped+=,$seed; return 0; }
-        nice dotnet "control/tests/Simulation/$simulation" "${mix[@]}" --seed "$seed" > control.log 2>&1 && return 0
+        nice dotnet "control/tests/tools/Simulation/$simulation" "${mix[@]}" --seed "$seed" > control.log 2>&1 && return 0
         skipped+=,$seed
         ((left > 0)) || return 1
     done

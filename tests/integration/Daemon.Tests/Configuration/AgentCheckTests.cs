@@ -1,0 +1,110 @@
+using System.Runtime.CompilerServices;
+using Membership.Daemon.Base;
+using Membership.Daemon.Configuration;
+
+namespace Membership.Daemon.Tests.Configuration;
+
+/// <summary>What <c>--check-config</c> learns from the fence agents of this machine, and from files with passwords.</summary>
+public sealed class AgentCheckTests : IDisposable
+{
+    private static readonly string StandIn = Path.GetFullPath("../../../support/StandIns/fence_standin", Folder());
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("membership-agents-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData("ip: a, plug: 1, state_dir: /s")]
+    [InlineData("ipaddr: a, port: 1, state_dir: /s")]
+    [InlineData("ip: a, plugg: 1, state_dir: /s", "8:7: nodes[0].fence.plug is missing. AGENT does nothing without it.", "11:14: nodes[0].fence.plugg is no parameter of AGENT. Did you mean plug?")]
+    [InlineData("ip: a, plug: 1, state_dir: /s, zzz: 1", "13:12: nodes[0].fence.zzz is no parameter of AGENT. Its parameters: AGENT -o metadata")]
+    public async Task Parameters_are_held_against_what_the_agent_says_of_itself(string words, params string[] expected)
+    {
+        var (code, errors) = await CheckAsync(StandIn, words);
+
+        Assert.Equal(expected.Length == 0 ? 0 : ExitCode.Configuration, code);
+        Assert.Equal(expected.Select(static line => $"m.yaml:{line.Replace("AGENT", StandIn, StringComparison.Ordinal)}"), Lines(errors));
+    }
+
+    [Theory]
+    [InlineData("#!/bin/sh\necho '<resource-agent name=\"x\"><parameter name=\"ip\"/><actions><action name=\"off\"/></actions></resource-agent>'\n", 78, "which cannot say whether the machine is off, so that nobody could rely on it. Name another agent.")]
+    [InlineData("#!/bin/sh\necho This is no XML\necho No module named pycurl >&2\n", 0, "here it prints no metadata but \"No module named pycurl\"")]
+    [InlineData("#!/bin/sh\n", 0, "here it prints no metadata.")]
+    [InlineData("#!/bin/sh\nexec head -c 100000000 /dev/zero\n", 0, "here it prints more than 256KiB.")]
+    [InlineData("#!/no/such/python\n", 0, "here it cannot be started: ")]
+    [InlineData(null, 0, "which this machine does not have. Copy it to each node. (warning)")]
+    public async Task An_agent_that_says_nothing_useful_is_named_and_does_not_make_the_file_wrong(string? script, int code, string expected)
+    {
+        var agent = Path.Combine(_folder, "agent");
+        if (script is not null) Write(agent, script);
+
+        var (ended, errors) = await CheckAsync(agent, "ip: a");
+
+        Assert.Equal(code, ended);
+        Assert.Contains(expected, Assert.Single(Lines(errors)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_agent_that_hangs_is_killed_with_what_it_started()
+    {
+        var (agent, child) = (Path.Combine(_folder, "agent"), Path.Combine(_folder, "child"));
+        Write(agent, $"#!/bin/sh\nsleep 1000 &\necho $! >{child}.new\nmv {child}.new {child}\nwait\n");
+        var file = ConfigurationReader.Read("m.yaml", System.Text.Encoding.UTF8.GetBytes(Text(agent, "ip: a")), null).Configuration;
+        Assert.NotNull(file);
+
+        var answer = (await AgentQuestions.AskAsync(file, TimeSpan.FromSeconds(2)))[agent];
+
+        Assert.Equal((true, "does not answer within 2s"), (answer.IsThere, answer.Problem));
+        var id = File.ReadAllText(child).Trim();
+        Assert.True(!File.Exists($"/proc/{id}/stat") || File.ReadAllText($"/proc/{id}/stat").Contains(") Z ", StringComparison.Ordinal), "its child still runs");
+    }
+
+    [Fact]
+    public async Task A_file_with_a_password_is_closed_to_others()
+    {
+        var secret = Path.Combine(_folder, "ipmi.secret");
+        const string Words = "ip: a, plug: 1, state_dir: /s, secret_file: ipmi.secret";
+
+        Assert.Contains("does not exist here: this node could not switch the machine off", (await CheckAsync(StandIn, Words)).Errors, StringComparison.Ordinal);
+        File.WriteAllText(secret, "hunter2\n");
+        File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
+        var (code, errors) = await CheckAsync(StandIn, Words);
+        Assert.Equal(ExitCode.Configuration, code);
+        Assert.Equal([$"{secret}: the file with a password has mode 0640, so that others than its owner may use it. Run: chmod 0600 {secret}"], Lines(errors));
+        File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        Assert.Equal((0, ""), await CheckAsync(StandIn, Words));
+    }
+
+    private static string Text(string agent, string words) => $"""
+        cluster: web
+        key_file: web.key
+        nodes:
+          - name: n1
+            id: 1
+            links: ["127.0.0.1:5405"]
+            fence:
+              agent: {agent}
+              cuts: power
+              {words.Replace(", ", "\n      ", StringComparison.Ordinal)}
+        """;
+
+    // Without the warning that there is no key, which is not what these tests are about.
+    private async Task<(int Code, string Errors)> CheckAsync(string agent, string words)
+    {
+        var file = Path.Combine(_folder, "m.yaml");
+        File.WriteAllText(file, Text(agent, words));
+        using var errors = new StringWriter();
+        var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", file]), TextWriter.Null, errors);
+        return (code, string.Concat(errors.ToString().Split('\n').Where(static line => line.Length > 0 && !line.Contains("the key file does not exist", StringComparison.Ordinal)).Select(static line => line + "\n")));
+    }
+
+    private string[] Lines(string errors) => [.. errors.Replace($"{_folder}/m.yaml", "m.yaml", StringComparison.Ordinal).Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+
+    private static void Write(string file, string script)
+    {
+        File.WriteAllText(file, script);
+        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+    }
+
+    private static string Folder([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;   // a file has a folder
+}

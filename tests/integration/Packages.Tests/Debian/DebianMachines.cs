@@ -1,0 +1,97 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Membership.Cli.Tests.Docs;
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.Packages.Tests.Debian;
+
+/// <summary>The machines of a document: each boots a Debian of its own with systemd in namespaces, and what the document says is typed there letter by letter.</summary>
+internal sealed class DebianMachines : IDisposable
+{
+    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StateLimit = TimeSpan.FromSeconds(90);   // a command that asks is repeated so long until it ends as written
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
+
+    private readonly string _folder;
+    private readonly IReadOnlyList<string> _names;
+    private readonly Action<string> _output;
+    private readonly VirtualNetwork _network;
+    private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];   // the first process of each machine that has power, and who started it
+
+    /// <param name="folder">Holds <c>tree</c>, which <c>tree.sh</c> made; the disks come beside it.</param>
+    /// <param name="names">Host names; the first machine has the address 10.0.0.1 in the document, and so on.</param>
+    /// <param name="output">Takes what was typed and printed.</param>
+    public DebianMachines(string folder, IReadOnlyList<string> names, Action<string> output)
+    {
+        (_folder, _names, _output) = (folder, names, output);
+        _network = new VirtualNetwork(names.Count, 1);
+        File.WriteAllLines(Path.Combine(folder, "tree/etc/hosts"), ["127.0.0.1 localhost", .. names.Select(static (name, index) => $"{VirtualNetwork.Address(index + 1)} {name}")]);
+    }
+
+    /// <summary>The power is switched on; returns when everything that starts at boot has.</summary>
+    public async Task BootAsync(string machine)
+    {
+        _network.SetCables(NumberOf(machine), plugged: true);
+        var boot = Process.Start(
+            Path.Combine(DaemonProgram.RepositoryRoot, "tests/integration/Packages.Tests/Debian/boot.sh"),
+            [machine, _network.Namespace(NumberOf(machine)), Path.Combine(_folder, "tree"), Path.Combine(_folder, machine)]);
+        var first = "";
+        await Eventually.HoldsAsync($"systemd on {machine}", StateLimit, () =>
+        {
+            if (boot.HasExited) throw new CommandFailedException($"{machine} does not boot: {boot.ExitCode}");
+            first = Command.Execute("pgrep", "--parent", $"{boot.Id}", "--exact", "systemd").Output.Trim();
+            return first.Length > 0 && File.Exists($"/proc/{first}/root/run/systemd/private");
+        });
+        _running[machine] = (boot, first);
+        Type(machine, "systemctl is-system-running --wait");
+    }
+
+    /// <summary>It loses its power; what is on its disk stays.</summary>
+    public void PowerOff(string machine)
+    {
+        _network.PowerOff(NumberOf(machine));
+        if (!_running.TryRemove(machine, out var lost)) return;
+        lost.Boot.WaitForExit();
+        lost.Boot.Dispose();
+    }
+
+    /// <summary>Types a line on each of its machines; the test fails when it does not end as written.</summary>
+    public void Type(DocumentCommand command)
+    {
+        foreach (var machine in command.Machines)
+        {
+            var result = Execute(machine, command.Text);
+            for (var from = Stopwatch.GetTimestamp(); command.OnlyAsks && !command.ExitCodes.Contains(result.Code) && Stopwatch.GetElapsedTime(from) < StateLimit; result = Execute(machine, command.Text)) Thread.Sleep(Pace);
+            _output($"{machine}# {command.Text}\n{result.Output}{result.Error}");
+            Assert.True(command.ExitCodes.Contains(result.Code), $"line {command.Line} on {machine}: {command.Text}\nended with {result.Code}\n{result.Output}{result.Error}");
+        }
+    }
+
+    /// <summary>What a line that is in no document prints.</summary>
+    public string Type(string machine, string text)
+    {
+        var (code, output, error) = Execute(machine, text);
+        _output($"{machine}# {text}\n{output}{error}");
+        Assert.True(code == 0, $"{machine}: {text}\nended with {code}\n{output}{error}");
+        return output;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (var name in _names)
+        {
+            if (_running.ContainsKey(name)) _output($"{name}:\n{Execute(name, "journalctl --no-pager --output short-precise --unit 'membership*'").Output}");
+            PowerOff(name);
+        }
+
+        _network.Dispose();
+    }
+
+    private int NumberOf(string machine) => _names.ToList().IndexOf(machine) + 1;
+
+    private (int Code, string Output, string Error) Execute(string machine, string text) => Command.Execute(
+        "nsenter", CommandLimit, "--target", _running[machine].First, "--all", "--root", "env", "--ignore-environment", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-uo", "pipefail", "-c",
+        $"cd /root\n{text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)}");
+}

@@ -1,0 +1,166 @@
+using System.Collections.Concurrent;
+using Membership.Cpg;
+using Membership.Links;
+using Membership.Node;
+using Membership.Quorum;
+using Membership.Replication;
+using Membership.Testing;
+using Membership.Totem;
+
+namespace Membership.Ideal;
+
+/// <summary>A datagram that arrives, in a buffer that is used again; or, without one, a write that the disk has done.</summary>
+internal readonly record struct Arrival(NodeId From, NodeId To, LinkId Link, byte[]? Buffer, int Length, Action? Written = null);
+
+/// <summary>A few whole nodes on virtual time, with a network that loses only what a test cuts and disks that take no time. For faults by a seed there is tests/support/Virtual.</summary>
+/// <remarks>Once warm it allocates nothing, so that tests can count what the nodes do.</remarks>
+internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdealNetwork where THost : IdealHost
+{
+    private const int BuffersAtFirst = 512;
+    private const int DatagramBytesMax = 9000;
+    private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(50);
+
+    /// <summary>Of clusters that have ended: a fuzzer makes thousands.</summary>
+    private static readonly ConcurrentStack<byte[]> Spare = new();
+
+    private readonly Stack<byte[]> _buffers = new();
+
+    protected IdealCluster(int nodes)
+    {
+        Table = new NodeTable(Enumerable.Range(1, nodes).Select(static id => new NodeId((ushort)id)));
+        for (var i = 0; i < BuffersAtFirst; i++) _buffers.Push(Spare.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
+    }
+
+    /// <summary>All nodes; their numbers begin with 1.</summary>
+    public NodeTable Table { get; }
+
+    /// <summary>By positions in the table.</summary>
+    public HashSet<(int From, int To)> Cuts { get; } = [];
+
+    public long Datagrams { get; private set; }
+
+    public THost this[int number] => Nodes[number - 1];
+
+    /// <summary>Starts all nodes, and waits for their common view.</summary>
+    public void Form()
+    {
+        foreach (var node in Nodes) node.Start();
+        if (!RunUntil(() => Nodes.TrueForAll(node => node.Core.State == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count), TimeSpan.FromSeconds(2)))
+            throw new InvalidOperationException("the nodes found no common view");
+    }
+
+    public virtual void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
+    {
+        if (Cuts.Contains((from.Value - 1, to.Value - 1))) return;
+        Datagrams++;
+        var buffer = _buffers.TryPop(out var free) ? free : new byte[DatagramBytesMax];
+        datagram.CopyTo(buffer);
+        After(Hop, new Arrival(from, to, link, buffer, datagram.Length));
+    }
+
+    public void Write(NodeId node, Action written) => After(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
+
+    /// <summary>Ends all nodes, and leaves the buffers to the next cluster.</summary>
+    protected void End()
+    {
+        foreach (var node in Nodes) node.Core.Dispose();
+        foreach (var buffer in Pending.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) Spare.Push(buffer);
+    }
+
+    protected override void Happen(Arrival what)
+    {
+        var host = this[what.To.Value];
+        if (host.IsUp && what.Written is { } written) written();
+        else if (host.IsUp) host.Receive(what.From, what.Link, what.Buffer.AsSpan(0, what.Length));
+        if (what.Buffer is { } buffer) _buffers.Push(buffer);
+    }
+}
+
+/// <summary>What a host sees of its <see cref="IdealCluster{THost}"/>.</summary>
+internal interface IIdealNetwork
+{
+    Instant Now { get; }
+
+    void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram);
+
+    /// <summary>The node hears that it is durable after what it does now.</summary>
+    void Write(NodeId node, Action written);
+}
+
+/// <summary>Does what one node of an <see cref="IdealCluster{THost}"/> asks for. A test derives from it to hear what the node reports.</summary>
+internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable table) : INodeEffects, INodeObserver, ITimedNode
+{
+    public NodeId Id => id;
+
+    /// <summary>The nodes that it knows.</summary>
+    public NodeTable Table { get; protected set; } = table;
+
+    public BootId Boot { get; protected init; } = new(1, 999UL + id.Value);
+
+    public MembershipNode Core { get; private set; } = null!;   // made by Build, before a test asks
+
+    /// <summary>False: it hears nothing, and its time stands still.</summary>
+    public bool IsUp { get; set; }
+
+    public bool HasLeft { get; private set; }
+
+    public Instant NextDeadline => IsUp ? Core.NextDeadline : Instant.Never;
+
+    INodeObserver INodeEffects.Observer => this;
+
+    protected Instant Now => network.Now;
+
+    public void Start()
+    {
+        IsUp = true;
+        Core.Start(Now, this);
+    }
+
+    public void OnTick() => Core.OnTick(Now, this);
+
+    public void Receive(NodeId from, LinkId link, ReadOnlySpan<byte> datagram)
+    {
+        Core.OnDatagram(Now, link, Table.TryPosition(from, out _) ? from : null, datagram, this);
+        Core.OnBatchEnd(Now, this);
+    }
+
+    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
+    {
+        var result = Core.Submit(Now, payload, level, this);
+        Core.OnSubmitted(Now, this);
+        return result;
+    }
+
+    public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        foreach (var to in targets)
+        {
+            for (var at = 0; at < datagrams.Length; at += segmentBytes) network.Carry(id, Table[to], link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
+        }
+    }
+
+    public void PersistQuorum(QuorumRecord record) => network.Write(id, () => Core.OnQuorumPersisted(Now, record, this));
+
+    public void PersistTables(TableRecord record) => network.Write(id, () => Core.OnTablesPersisted(Now, record, this));
+
+    public void Reserve(ulong upTo) => network.Write(id, () => Core.OnReserved(Now, upTo, this));
+
+    public virtual void Neighbours(NodeSet neighbours)
+    {
+        // There are no tripwires here.
+    }
+
+    public virtual void DiscardReceived()
+    {
+        // Nothing waits at a socket.
+    }
+
+    public virtual void Left() => HasLeft = true;
+
+    /// <summary>Makes the node, with one vote for each of the voters.</summary>
+    protected void Build(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
+    {
+        var quorum = new QuorumOptions { Self = id, Voters = [.. voters.Nodes(voters.All).Select(static node => new Voter(node, 1))] };
+        Core = new MembershipNode(new NodeStart(links, totem, quorum, null, new CpgOptions { Self = id }, Boot, 0, 2048, seed), ciphers);
+    }
+}

@@ -1,0 +1,87 @@
+# shellcheck shell=bash
+# The parts of "./test.sh system": slow tests with real daemons, network namespaces, systemd, a browser and the Debian package.
+# test.sh sources this file. Each part is a stage that takes at most 20 minutes on two cores.
+#
+# To add a part, write a function stage_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
+# the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
+
+# shellcheck disable=SC2034  # read by test.sh
+system_parts=(cluster fencing diagnosis migration browser owners upgrade package native)
+
+# A part selects the tests whose full name contains one of these strings.
+declare -A system_filters=(
+    [fencing]='EndToEnd.Fencing EndToEnd.Watchdog'
+    [diagnosis]='EndToEnd.Ways.'
+    [migration]='EndToEnd.MovingTests'
+    [browser]='EndToEnd.Browser.'
+    [package]='Packages.Tests.Debian.'
+)
+
+# run_system_tests FILTER PROJECT_PATTERN
+run_system_tests() { test_filter="Depth=system&$1" run_test_projects -E "$2"; }
+
+# run_system_part PART PROJECT_PATTERN
+run_system_part() {
+    local name names filter=''
+    read -ra names <<<"${system_filters[$1]}"
+    for name in "${names[@]}"; do filter+="|FullyQualifiedName~$name"; done
+    run_system_tests "(${filter#|})" "$2"
+}
+
+# Partitions, witnesses, packet loss, the manuals and all other system tests.
+stage_cluster() {
+    local name names projects filter=''
+    read -ra names <<<"${system_filters[*]}"
+    for name in "${names[@]}"; do filter+="&FullyQualifiedName!~$name"; done
+    projects=$(grep -rl --include='*.cs' 'Trait("Depth", "system")' tests | grep -v '^tests/integration/Packages.Tests/Debian/' | cut -d/ -f2,3 | sort -u | paste -sd '|')
+    run_system_tests "${filter#&}" "^tests/($projects)/"
+}
+
+# Fence devices that fail, are slow or report a false result, and watchdogs.
+stage_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
+
+# Breaks a running cluster in many ways, and checks that mbr status names the fault and that its advice repairs it.
+stage_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
+
+# Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
+stage_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
+
+# The web page in Chromium.
+stage_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
+
+# Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
+stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+
+# The default tests with real daemons and with foreign gRPC clients, against the native programs of the package.
+stage_native() {
+    packaging/debian/build.sh || return 1
+    MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_test_projects -E '^tests/(system/EndToEnd|integration/Grpc.Tests)/'
+}
+
+# Histories in which an exclusive resource could get a second owner. Each script counts as one test.
+stage_owners() {
+    local script scripts=(tests/system/SplitBrain/*.sh) failures=0
+    if ((EUID != 0)); then
+        echo "skipped: these scripts create namespaces, which needs root"
+        echo "0 passed, 0 failed, ${#scripts[@]} skipped"
+        return 0
+    fi
+    for script in "${scripts[@]}"; do
+        DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")} "$script" && continue
+        echo "FAILED $script"
+        failures=$((failures + 1))
+    done
+    echo "$((${#scripts[@]} - failures)) passed, $failures failed, 0 skipped"
+    ((failures == 0))
+}
+
+# Rolling upgrades from the last release and from the one before it.
+stage_upgrade() {
+    local release code=0 logs=()
+    for release in cafea3b a2ae137; do
+        logs+=(".build/upgrade-$release.log")
+        tests/system/Upgrade/run.sh "$release" | tee "${logs[-1]}" || code=1
+    done
+    add_up "${logs[@]}"
+    return "$code"
+}

@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Membership.Virtual;
+
+namespace Membership.Simulation.Soak;
+
+/// <summary>The <c>--soak</c> option: runs seeds and prints their progress.</summary>
+internal static class SoakCommand
+{
+    /// <summary>Millions of events in a run of six hours; longer runs get more, shorter ones the same.</summary>
+    private const double BudgetOfSixHours = 12;
+
+    /// <summary>Even the slowest timing needs about this many millions of events a day.</summary>
+    private const double BudgetOfDay = 8;
+
+    private static readonly TimeSpan DurationMax = TimeSpan.FromDays(3650);
+
+    /// <summary>Returns the exit code: 1 if a run failed.</summary>
+    public static int Run(CommandOptions options, IEnumerable<ulong> seeds)
+    {
+        var duration = Duration(options, "soak") ?? TimeSpan.Zero;
+        if (duration < SoakRun.DurationMin) throw new UsageException($"--soak needs at least {SoakRun.DurationMin.TotalMinutes} minutes");
+        var millions =
+            options.Number("budget", (ulong)Math.Max(BudgetOfSixHours, BudgetOfDay * duration.TotalDays), min: 1, max: 1_000_000);
+        var traceFrom = Duration(options, "trace-from");
+        var (passed, failed) = (0, 0);
+        var jobs = new ParallelOptions { MaxDegreeOfParallelism = options.Count("jobs", 1, min: 1) };
+        Parallel.ForEach(Partitioner.Create(seeds, EnumerablePartitionerOptions.NoBuffering), jobs, seed =>
+        {
+            var settings = SoakSettings.Draw(seed, duration, (long)millions * 1_000_000);
+            var run = new SoakRun(settings, line => Console.WriteLine($"seed {seed}: {line}"));
+            if (traceFrom is { } from) run.TraceFrom(from, Console.WriteLine);
+            if (run.Run() is not [var first, ..])
+            {
+                Interlocked.Increment(ref passed);
+                return;
+            }
+
+            Interlocked.Increment(ref failed);
+            var replay =
+                $"dotnet run -c Release --project tests/tools/Simulation -- --soak {options.Text("soak")} --seed {seed} --budget {millions}";
+            Console.WriteLine($"FAILED seed {seed}: {first}\n    replay: {replay}");
+        });
+
+        Console.WriteLine($"soak: {passed} passed, {failed} failed");
+        return failed == 0 ? 0 : 1;
+    }
+
+    private static TimeSpan? Duration(CommandOptions options, string name)
+    {
+        if (options.Text(name) is not { } text) return null;
+        var seconds = text.LastOrDefault() switch { 's' => 1, 'm' => 60, 'h' => 3600, 'd' => 86_400, _ => 0 };
+        return seconds > 0 && double.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            && number * seconds <= DurationMax.TotalSeconds
+            ? TimeSpan.FromSeconds(number * seconds)
+            : throw new UsageException($"--{name} {text}: a time of at most ten years is needed, such as 90s, 30m, 6h or 7d");
+    }
+}
