@@ -3,17 +3,17 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli;
 
-/// <summary>The commands of heartbeat that mbr is when it is started under their names, so that old runbooks go on working.</summary>
+/// <summary>Emulates Linux-HA Heartbeat's commands when mbr is started through a link with one of their names, so that existing runbooks keep working.</summary>
 internal static class HeartbeatPrograms
 {
-    /// <summary>No answer of these commands takes longer: heartbeat's cl_status gives up then as well.</summary>
+    /// <summary>The timeout for each daemon response in the emulated commands. Heartbeat's cl_status uses the same timeout.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs the command that a process was started as.</summary>
-    /// <param name="startedAs">The first word of its command line, with or without a path.</param>
-    /// <param name="arguments">The other words.</param>
-    /// <param name="host">What the command may touch.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Runs the command selected by the name under which the process was started.</summary>
+    /// <param name="startedAs">The program name (<c>argv[0]</c>), with or without a path.</param>
+    /// <param name="arguments">The remaining command-line arguments.</param>
+    /// <param name="host">The streams, environment and clock that the command uses.</param>
+    /// <param name="cancellationToken">Cancels the command.</param>
     public static Task<int> RunAsync(string startedAs, IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken)
     {
         var name = Path.GetFileName(startedAs);

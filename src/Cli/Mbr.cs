@@ -20,17 +20,17 @@ using Membership.Cli.WhatIf;
 
 namespace Membership.Cli;
 
-/// <summary>The command line of Membership: builds the verb tree, runs one command, turns every error into text and exit code.</summary>
+/// <summary>The <c>mbr</c> command line: builds the command tree, runs one command, and converts any error into a message and an exit code.</summary>
 internal static class Mbr
 {
-    /// <summary>After a signal a command has so long to clean up: enough on a machine that is busy with something else. Most need milliseconds.</summary>
+    /// <summary>The time a command gets to clean up after a termination signal. Most need milliseconds; the margin is for heavily loaded hosts.</summary>
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Runs one command line and returns its exit code; nothing is thrown.</summary>
+    /// <summary>Runs one command line and returns its exit code. Never throws.</summary>
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken) =>
         ReportAsync(host, arguments.Contains("--json"), () => ParseAndInvokeAsync(arguments, host, cancellationToken));
 
-    /// <summary>Runs a command and turns every error of it into text and exit code.</summary>
+    /// <summary>Runs a command. If it fails, prints the error and returns the matching exit code.</summary>
     public static async Task<int> ReportAsync(CliHost host, bool json, Func<Task<int>> command)
     {
         try
@@ -46,16 +46,16 @@ internal static class Mbr
         }
     }
 
-    /// <summary>The whole verb tree; <c>status</c> is what runs without a verb.</summary>
+    /// <summary>Builds the complete command tree. Without a subcommand, <c>mbr</c> runs <c>status</c>.</summary>
     public static RootCommand Build(CliHost host)
     {
-        var root = new RootCommand("Who is in, who has quorum, who holds the lock, who serves the address: the same answer on every node.");
+        var root = new RootCommand("Manage a high-availability cluster: membership, quorum, distributed locks, failover and fencing.");
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
-        root.Subcommands.Add(Noun("problem", "What is wrong in the cluster, and what to do about it.", ProblemCommands.List(host), ProblemCommands.Hide(host), ProblemCommands.Show(host)));
-        root.Subcommands.Add(Noun("node", "The configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.Add(host), NodeChangeCommands.Remove(host), NodeStopCommand.Create(host),
+        root.Subcommands.Add(Noun("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.List(host), ProblemCommands.Hide(host), ProblemCommands.Show(host)));
+        root.Subcommands.Add(Noun("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.Add(host), NodeChangeCommands.Remove(host), NodeStopCommand.Create(host),
             NodeResourceCommands.Standby(host), NodeResourceCommands.Online(host), NodeResourceCommands.ConfirmDown(host)));
-        root.Subcommands.Add(Noun("resource", "What the cluster runs on exactly one node.", ResourceCommands.List(host), ResourceCommands.Show(host), ResourceCommands.Move(host),
+        root.Subcommands.Add(Noun("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.List(host), ResourceCommands.Show(host), ResourceCommands.Move(host),
             ResourceCommands.Start(host), ResourceCommands.Stop(host), ResourceCommands.Hold(host), ResourceCommands.Release(host), ResourceCommands.Clear(host)));
         root.Subcommands.Add(WhyCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
@@ -63,26 +63,26 @@ internal static class Mbr
         root.Subcommands.Add(DecisionCommands.CreateRecord(host));
         root.Subcommands.Add(DecisionCommands.CreateReplay(host));
         root.Subcommands.Add(PageCommand.Create(host));
-        root.Subcommands.Add(Noun("fence", "The power of machines: who can cut it, and what was switched off.",
+        root.Subcommands.Add(Noun("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
             FenceCommands.List(host), FenceCommands.Test(host), FenceCommands.Off(host), FenceCommands.On(host), FenceCommands.History(host)));
         root.Subcommands.Add(Noun(
-            "lock", "Locks that one program has at a time, on whatever node it is.",
+            "lock", "Acquire, inspect and release cluster-wide locks.",
             LockRunCommand.Create(host), LockViewCommands.List(host), LockViewCommands.Show(host), LockViewCommands.Waits(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
-        root.Subcommands.Add(Noun("link", "The links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
-        root.Subcommands.Add(Noun("quorum", "Who may act, and why.", QuorumCommands.Status(host), QuorumCommands.Watch(host),
+        root.Subcommands.Add(Noun("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
+        root.Subcommands.Add(Noun("quorum", "Show the quorum state and change votes.", QuorumCommands.Status(host), QuorumCommands.Watch(host),
             QuorumCommands.SetExpected(host), QuorumCommands.SetVotes(host), QuorumCommands.CancelWaitForAll(host)));
-        root.Subcommands.Add(Noun("group", "Closed process groups.", GroupCommands.List(host), GroupCommands.Members(host), GroupCommands.Watch(host), GroupCommands.Send(host)));
-        root.Subcommands.Add(Noun("view", "The views of the ring.", ViewListCommand.Create(host)));
+        root.Subcommands.Add(Noun("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.List(host), GroupCommands.Members(host), GroupCommands.Watch(host), GroupCommands.Send(host)));
+        root.Subcommands.Add(Noun("view", "Show the history of membership views.", ViewListCommand.Create(host)));
         root.Subcommands.Add(WatchCommand.Create(host));
-        root.Subcommands.Add(Noun("ring", "The raw ordered ring.", RingCommands.Tail(host), RingCommands.Send(host)));
-        root.Subcommands.Add(Noun("bench", "Benchmarks.", BenchCommand.Ring(host), BenchCommand.Cpg(host)));
-        root.Subcommands.Add(Noun("key", "The keys of the cluster.", KeyGenerateCommand.Create(host)));
-        root.Subcommands.Add(Noun("config", "The configuration.", ConfigCommands.Check(host), ConfigCommands.Show(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
+        root.Subcommands.Add(Noun("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.Tail(host), RingCommands.Send(host)));
+        root.Subcommands.Add(Noun("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.Ring(host), BenchCommand.Cpg(host)));
+        root.Subcommands.Add(Noun("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
+        root.Subcommands.Add(Noun("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.Check(host), ConfigCommands.Show(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
-        root.Subcommands.Add(Noun("check", "Judgements for a monitoring system.", CheckCommands.Problems(host), CheckCommands.Quorum(host), CheckCommands.Links(host), CheckCommands.Resources(host)));
+        root.Subcommands.Add(Noun("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.Problems(host), CheckCommands.Quorum(host), CheckCommands.Links(host), CheckCommands.Resources(host)));
         root.Subcommands.Add(DoctorCommand.Create(host));
-        root.Subcommands.Add(Noun("auth", "Who you are to a daemon, and what you may do.", AuthCommands.WhoAmI(host), AuthCommands.CanI(host)));
-        root.Subcommands.Add(Noun("ca", "Certificates for daemons and clients of other machines.", CaCommands.Init(host), CaCommands.Issue(host), CaCommands.List(host)));
+        root.Subcommands.Add(Noun("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.WhoAmI(host), AuthCommands.CanI(host)));
+        root.Subcommands.Add(Noun("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.Init(host), CaCommands.Issue(host), CaCommands.List(host)));
         root.Subcommands.Add(DemoCommand.Create(host));
         root.Subcommands.Add(DemoService.Create(host));
         root.Subcommands.Add(ExplainCommand.Create(host));
@@ -92,7 +92,7 @@ internal static class Mbr
         return root;
     }
 
-    /// <summary>A command that only groups others.</summary>
+    /// <summary>Creates a command that has no action and only groups subcommands.</summary>
     public static Command Noun(string name, string description, params ReadOnlySpan<Command> verbs)
     {
         var noun = new Command(name, description);
@@ -104,7 +104,7 @@ internal static class Mbr
     private static async Task<int> ParseAndInvokeAsync(
         IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken)
     {
-        // As most commands take it: mbr help quorum.
+        // Accept "mbr help quorum" as an alias for "mbr quorum --help", as most tools do.
         var words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
         var parse = Build(host).Parse(words, new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parse.Action is not HelpAction && CommandLineProblem.Of(parse) is { } problem)
@@ -121,7 +121,7 @@ internal static class Mbr
         return await parse.InvokeAsync(invocation, cancellationToken);
     }
 
-    // Whatever a command can end with becomes an error of the catalogue.
+    // Runs the command and converts exceptions into entries of the error catalogue.
     private static async Task<int> TranslateAsync(Func<Task<int>> command)
     {
         try

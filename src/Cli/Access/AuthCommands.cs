@@ -3,10 +3,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Access;
 
-/// <summary><c>mbr auth</c>: who one is to a daemon, and what one may do.</summary>
+/// <summary><c>mbr auth</c>: shows the caller's identity, role and permissions on a daemon.</summary>
 internal static class AuthCommands
 {
-    // What a verb calls; where it makes several calls, the one that needs the highest role.
+    // Maps each command to the gRPC method it calls. If it calls several, this is the one that requires the highest role.
     private static readonly Dictionary<string, string> Verbs = new(StringComparer.Ordinal)
     {
         ["status"] = "MembershipService/GetStatus",
@@ -49,9 +49,9 @@ internal static class AuthCommands
         ["auth whoami"] = "AdminService/WhoAmI",
     };
 
-    /// <summary><c>mbr auth whoami</c></summary>
+    /// <summary>Builds <c>mbr auth whoami</c>.</summary>
     public static Command WhoAmI(CliHost host) =>
-        new Command("whoami", "Show who you are to the daemon, with which role, and which rule gave it.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("whoami", "Show your identity, your role and the rule that granted the role.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             var answer = await AskAsync(context, "", cancellationToken);
             context.Answer(
@@ -65,11 +65,11 @@ internal static class AuthCommands
             return ExitCode.Ok;
         });
 
-    /// <summary><c>mbr auth can-i</c></summary>
+    /// <summary>Builds <c>mbr auth can-i</c>.</summary>
     public static Command CanI(CliHost host)
     {
-        var what = new Argument<string[]>("METHOD|VERB") { Description = "A method like AdminService/SetVotes, or a command like: node stop.", Arity = ArgumentArity.OneOrMore };
-        var command = new Command("can-i", "Tell whether you may make a call or use a command; exit code 0 if you may, 5 if not.") { what };
+        var what = new Argument<string[]>("METHOD|VERB") { Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.", Arity = ArgumentArity.OneOrMore };
+        var command = new Command("can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { what };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var method = MethodOf(string.Join(' ', parse.GetRequiredValue(what)));
@@ -84,25 +84,25 @@ internal static class AuthCommands
                     json.WriteString("role", Word(answer.Role));
                     json.WriteString("because", answer.Because);
                 },
-                $"{(answer.Allowed ? "yes" : "no")}: {method} needs the role {Word(answer.Needed)}; {answer.Identity} has the role {Word(answer.Role)} ({answer.Because})");
+                $"{(answer.Allowed ? "yes" : "no")}: {method} requires the role {Word(answer.Needed)}; {answer.Identity} has the role {Word(answer.Role)} ({answer.Because})");
             return answer.Allowed ? ExitCode.Ok : ExitCode.Denied;
         });
     }
 
-    /// <summary>The full name of a method by its name, short name, or the command that calls it.</summary>
+    /// <summary>Resolves a full method name, a short method name or an mbr command to the fully qualified gRPC method name.</summary>
     internal static string MethodOf(string text)
     {
         var method = Verbs.GetValueOrDefault(text, text);
         var slash = method.IndexOf('/', StringComparison.Ordinal);
         if (slash < 0)
-            throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"\"{text}\" is neither a method like AdminService/SetVotes nor a command that calls one"), ("help", "mbr auth can-i --help"));
+            throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"\"{text}\" is neither a gRPC method such as AdminService/SetVotes nor a command that calls one"), ("help", "mbr auth can-i --help"));
         return method[..slash].Contains('.', StringComparison.Ordinal) ? method : $"membership.v1.{method}";
     }
 
     private static async Task<WhoAmIResponse> AskAsync(CommandContext context, string method, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        return await context.WithinTimeoutAsync("asking who you are", token => daemon.CallAsync("Asking who one is", call => daemon.Admin.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
+        return await context.WithinTimeoutAsync("reading your identity", token => daemon.CallAsync("Asking who one is", call => daemon.Admin.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
     }
 
     private static string Word(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();

@@ -8,7 +8,7 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Access;
 
-/// <summary><c>mbr ca</c>: an authority of one's own in a folder, and certificates of nodes and clients that it vouches for. Never overwrites a file.</summary>
+/// <summary><c>mbr ca</c>: manages a private certificate authority (CA) in a directory and issues node and client certificates. Never overwrites a file.</summary>
 internal static class CaCommands
 {
     private const string AuthorityFile = "ca.pem";
@@ -17,14 +17,14 @@ internal static class CaCommands
 
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary><c>mbr ca init</c></summary>
+    /// <summary>Builds <c>mbr ca init</c>.</summary>
     public static Command Init(CliHost host)
     {
         var folder = Folder();
-        var name = new Option<string>("--name") { Description = "Name of the authority.", HelpName = "NAME", DefaultValueFactory = static _ => "membership" };
+        var name = new Option<string>("--name") { Description = "Name of the certificate authority.", HelpName = "NAME", DefaultValueFactory = static _ => "membership" };
         var days = Days(3650);
         var json = Json();
-        var command = new Command("init", "Make an authority: DIR/ca.pem for everybody, DIR/ca.key (mode 0600) for nobody but you.") { folder, name, days, json };
+        var command = new Command("init", "Create a certificate authority (CA): the public certificate DIR/ca.pem and the private key DIR/ca.key (mode 0600).") { folder, name, days, json };
         command.SetAction(parse =>
         {
             var place = parse.GetRequiredValue(folder);
@@ -32,23 +32,23 @@ internal static class CaCommands
             if (!Directory.Exists(place)) Within(place, () => Directory.CreateDirectory(place, FolderMode));
             var (certificate, key) = (Path.Combine(place, AuthorityFile), Path.Combine(place, AuthorityKeyFile));
             WritePair(key, made, certificate);
-            Tell(host, parse.GetValue(json), certificate, key, made, $"Keep {key} away from the nodes: who has it can be anybody.");
+            Tell(host, parse.GetValue(json), certificate, key, made, $"Do not store {key} on the nodes: anyone who has it can impersonate any node or client.");
             return ExitCode.Ok;
         });
         return command;
     }
 
-    /// <summary><c>mbr ca issue</c></summary>
+    /// <summary>Builds <c>mbr ca issue</c>.</summary>
     public static Command Issue(CliHost host)
     {
-        var holder = new Argument<string>("NAME") { Description = "Common name of the holder: the node's name, or what api.roles calls the client (cert:NAME)." };
+        var holder = new Argument<string>("NAME") { Description = "Common name of the certificate: the node name, or the client name used in api.roles (cert:NAME)." };
         var folder = Folder();
-        var node = new Option<bool>("--node") { Description = "For a daemon: it may serve, and call other daemons. Without it: for a client." };
-        var names = new Option<string[]>("--san") { Description = "A name clients call the node by (address or DNS name), or a URI or DNS name of a client; several times.", HelpName = "NAME", AllowMultipleArgumentsPerToken = true };
-        var output = new Option<string?>("--out") { Description = "Where to write, without the endings .pem and .key.", HelpName = "PATH" };
+        var node = new Option<bool>("--node") { Description = "Issue a node certificate, valid for serving and for calling other daemons (default: a client certificate)." };
+        var names = new Option<string[]>("--san") { Description = "Subject alternative name: the IP address or DNS name of a node, or the URI or DNS name of a client. May be repeated.", HelpName = "NAME", AllowMultipleArgumentsPerToken = true };
+        var output = new Option<string?>("--out") { Description = "Output path, without the .pem and .key extensions.", HelpName = "PATH" };
         var days = Days(365);
         var json = Json();
-        var command = new Command("issue", "Make a key and a certificate for a node or a client: NAME.pem and NAME.key (mode 0600) in the authority's folder, or at --out.")
+        var command = new Command("issue", "Issue a node or client certificate. Writes NAME.pem and NAME.key (mode 0600) to the CA directory, or to --out.")
         {
             holder, folder, node, names, output, days, json,
         };
@@ -63,18 +63,18 @@ internal static class CaCommands
             var made = CertificateAuthority.Issue(authority, use, name, alternatives, host.Time.GetUtcNow(), Lifetime(parse, days));
             var at = parse.GetValue(output) ?? Path.Combine(parse.GetRequiredValue(folder), name);
             WritePair($"{at}.key", made, $"{at}.pem");
-            Tell(host, parse.GetValue(json), $"{at}.pem", $"{at}.key", made, use == CertificateUse.Node ? "Put both on the node, as api.tls names them." : $"Grant a role with cert:{CertificateNamesOf(made)} in api.roles.");
+            Tell(host, parse.GetValue(json), $"{at}.pem", $"{at}.key", made, use == CertificateUse.Node ? "Copy both files to the node, to the paths configured in api.tls." : $"Grant a role with cert:{CertificateNamesOf(made)} in api.roles.");
             return ExitCode.Ok;
         });
         return command;
     }
 
-    /// <summary><c>mbr ca list</c></summary>
+    /// <summary>Builds <c>mbr ca list</c>.</summary>
     public static Command List(CliHost host)
     {
         var folder = Folder();
         var json = Json();
-        var command = new Command("list", "List the certificates in the authority's folder, with what they are for and when they end.") { folder, json };
+        var command = new Command("list", "List the certificates in the CA directory with their purpose and expiry date.") { folder, json };
         command.SetAction(parse =>
         {
             var place = parse.GetRequiredValue(folder);
@@ -88,9 +88,9 @@ internal static class CaCommands
         return command;
     }
 
-    private static Option<string> Folder() => new("--dir") { Description = "The authority's folder.", HelpName = "DIR", Required = true };
+    private static Option<string> Folder() => new("--dir") { Description = "The directory of the certificate authority.", HelpName = "DIR", Required = true };
 
-    private static Option<int> Days(int fallback) => new("--days") { Description = $"Days until it ends (default {fallback}).", HelpName = "N", DefaultValueFactory = _ => fallback };
+    private static Option<int> Days(int fallback) => new("--days") { Description = $"Validity period in days (default {fallback}).", HelpName = "N", DefaultValueFactory = _ => fallback };
 
     private static Option<bool> Json() => new("--json") { Description = "Write JSON instead of text." };
 
@@ -102,11 +102,11 @@ internal static class CaCommands
             throw new CliException(ErrorCatalogue.BadName, ("option", "NAME"), ("value", name));
         foreach (var each in alternatives)
         {
-            if (!CertificateAuthority.IsAlternative(each) || (IPAddress.TryParse(each, out _) && !NodeAddress.TryRead(each, out _)))   // 010.0.0.1 would be 8.0.0.1
-                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"--san {each} is no address, DNS name or URI"), ("help", "mbr ca issue --help"));
+            if (!CertificateAuthority.IsAlternative(each) || (IPAddress.TryParse(each, out _) && !NodeAddress.TryRead(each, out _)))   // .NET would read 010.0.0.1 as octal, giving 8.0.0.1.
+                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"--san {each} is not an IP address, DNS name or URI"), ("help", "mbr ca issue --help"));
         }
         if (isNode && alternatives.Length == 0)
-            throw new CliException(ErrorCatalogue.CommandLine, ("problem", "a node needs --san: the address or name that clients call it by, or they refuse it"), ("help", "mbr ca issue --help"));
+            throw new CliException(ErrorCatalogue.CommandLine, ("problem", "a node certificate needs --san with the address or name that clients connect to; otherwise they reject it"), ("help", "mbr ca issue --help"));
     }
 
     private static X509Certificate2 ReadAuthority(string folder)
@@ -115,7 +115,7 @@ internal static class CaCommands
         return Within(folder, () => X509Certificate2.CreateFromPemFile(certificate, key));
     }
 
-    // A clock that is a little slow does no harm: what is issued begins with the authority.
+    // A slightly slow clock is tolerated, because an issued certificate never starts before the CA certificate does.
     private static void RequireInForce(CliHost host, X509Certificate2 authority, string folder, TimeSpan lifetime)
     {
         var (begin, end, now) = (authority.NotBefore.ToUniversalTime(), authority.NotAfter.ToUniversalTime(), host.Time.GetUtcNow().UtcDateTime);
@@ -135,7 +135,7 @@ internal static class CaCommands
         }
     }
 
-    // The key first: a certificate whose key could not be written would look as if it were good.
+    // Write the key first. Otherwise a failed key write would leave a certificate that looks usable.
     private static void WritePair(string keyFile, IssuedCertificate made, string certificateFile)
     {
         if (File.Exists(certificateFile)) throw new CliException(ErrorCatalogue.FileExists, ("file", certificateFile));
@@ -146,7 +146,7 @@ internal static class CaCommands
     private static string CertificateNamesOf(IssuedCertificate made)
     {
         using var certificate = X509Certificate2.CreateFromPem(made.CertificatePem);
-        return CertificateNames.Of(certificate)[0];   // issued with a common name at least
+        return CertificateNames.Of(certificate)[0];   // An issued certificate always has a common name.
     }
 
     private static void Tell(CliHost host, bool json, string certificate, string key, IssuedCertificate made, string next) => host.Out.WriteLine(json
@@ -157,7 +157,7 @@ internal static class CaCommands
             writer.WriteString("not_after", made.NotAfter);
             writer.WriteString("serial", made.SerialNumber);
         })
-        : Escape.ForTerminal($"wrote {certificate} and {key} (mode 0600), good until {Date(made.NotAfter)}. {next}"));
+        : Escape.ForTerminal($"wrote {certificate} and {key} (mode 0600), valid until {Date(made.NotAfter)}. {next}"));
 
     private static void WriteTable(CliHost host, List<(string File, X509Certificate2 Certificate)> found)
     {

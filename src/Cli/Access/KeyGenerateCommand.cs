@@ -2,28 +2,28 @@ using System.CommandLine;
 
 namespace Membership.Cli.Access;
 
-/// <summary><c>mbr key generate</c>: a new key file, mode 0600; older keys may stay accepted, so that a key is changed without downtime.</summary>
+/// <summary><c>mbr key generate</c>: writes a new key file with mode 0600. Older keys can stay accepted, which allows key rotation without downtime.</summary>
 internal static class KeyGenerateCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr key generate</c>.</summary>
     public static Command Create(CliHost host)
     {
         var output = new Option<string>("--out") { Description = "The file to write.", HelpName = "FILE", Required = true };
-        var id = new Option<int?>("--id") { Description = "Number of the new key (default: one above the accepted ones).", HelpName = "1..255" };
+        var id = new Option<int?>("--id") { Description = "ID of the new key (default: the highest accepted ID plus one).", HelpName = "1..255" };
         var accepted = new Option<string[]>("--accepted")
         {
-            Description = "Keep the keys of this key file accepted; may be given several times.",
+            Description = "Keep accepting the keys in this key file, for key rotation. May be repeated.",
             HelpName = "OLDFILE",
             AllowMultipleArgumentsPerToken = true,
         };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("generate", "Write a new key file with a fresh active key; never overwrites a file.") { output, id, accepted, json };
+        var command = new Command("generate", "Write a key file with a new active key. Never overwrites a file.") { output, id, accepted, json };
         command.SetAction(parse =>
         {
             var file = parse.GetRequiredValue(output);
             var old = Merge(parse.GetValue(accepted) ?? []);
             if (old.Count >= KeyLine.CountMax)
-                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"the {old.Count} keys of {accepted.Name} and a new one are more than {KeyLine.CountMax}, the most of a cluster"), ("help", "mbr key generate --help"));
+                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"the {old.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyLine.CountMax} keys per cluster"), ("help", "mbr key generate --help"));
             var key = KeyLine.Generate(ChooseId(id.Name, parse.GetValue(id), old));
             NewFile.Write(file, Render(key, old), NewFile.Secret);
             host.Out.WriteLine(parse.GetValue(json)
@@ -39,7 +39,7 @@ internal static class KeyGenerateCommand
         return command;
     }
 
-    /// <summary>The text of a key file.</summary>
+    /// <summary>Formats the contents of a key file: a header comment, the active key, then the accepted keys.</summary>
     public static string Render(KeyLine active, IReadOnlyList<KeyLine> accepted) =>
         "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n" +
         string.Concat(accepted.Select(static key => key.Render(isActive: false) + "\n").Prepend(active.Render(isActive: true) + "\n"));

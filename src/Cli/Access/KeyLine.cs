@@ -4,29 +4,29 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Access;
 
-/// <summary>One key of a key file: its number and 32 secret bytes.</summary>
+/// <summary>One key in a key file: its ID and its 32-byte secret.</summary>
 internal sealed record KeyLine(int Id, byte[] Secret)
 {
-    /// <summary>Bytes of a secret (AES-256).</summary>
+    /// <summary>The length of a secret in bytes (AES-256).</summary>
     public const int SecretBytes = 32;
 
-    /// <summary>Key ids are one byte on the wire, 0 is none.</summary>
+    /// <summary>The highest key ID. An ID takes one byte on the wire, and 0 means no key.</summary>
     public const int IdMax = 255;
 
-    /// <summary>Most keys of a cluster at one time.</summary>
+    /// <summary>The maximum number of keys that a cluster can have at one time.</summary>
     public const int CountMax = 8;
 
-    /// <summary>A longer file is not a key file, bytes.</summary>
+    /// <summary>The maximum size of a key file in bytes. Larger files are rejected.</summary>
     public const int FileBytesMax = 64 * 1024;
 
-    /// <summary>Reads the keys of an existing file, whatever their state there. Messages never hold a character of a secret.</summary>
+    /// <summary>Reads all keys, active and accepted, from a key file. Error messages never include any part of a secret.</summary>
     public static IReadOnlyList<KeyLine> Read(string file)
     {
         string[] lines;
         try
         {
             if (new FileInfo(file).Length > FileBytesMax)
-                throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", 1), ("problem", $"the file has more than {FileBytesMax} bytes"));
+                throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", 1), ("problem", $"the file is larger than {FileBytesMax} bytes"));
             lines = File.ReadAllLines(file);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -43,10 +43,10 @@ internal sealed record KeyLine(int Id, byte[] Secret)
         return keys;
     }
 
-    /// <summary>A fresh key from the system's random source.</summary>
+    /// <summary>Generates a key from the system's cryptographic random number generator.</summary>
     public static KeyLine Generate(int id) => new(id, RandomNumberGenerator.GetBytes(SecretBytes));
 
-    /// <summary>The line of the key file.</summary>
+    /// <summary>Formats the key as one line of a key file.</summary>
     public string Render(bool isActive) =>
         string.Create(CultureInfo.InvariantCulture, $"{Id} {(isActive ? "active" : "accepted")} {Convert.ToBase64String(Secret)}");
 
@@ -56,12 +56,12 @@ internal sealed record KeyLine(int Id, byte[] Secret)
         var secret = new byte[SecretBytes];
         var problem = words switch
         {
-            not [_, _, _] => $"{Counted.Of(words.Length, "word")} instead of three",
+            not [_, _, _] => $"expected three fields, found {Counted.Of(words.Length, "field")}",
             [var id, _, _] when !int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > IdMax =>
                 $"the key id is not a number from 1 to {IdMax}",
             [_, not ("active" or "accepted"), _] => "the state is neither active nor accepted",
             [_, _, var base64] when !Convert.TryFromBase64String(base64, secret, out var written) || written != SecretBytes =>
-                $"the secret is not base64 of {SecretBytes} bytes",
+                $"the secret is not {SecretBytes} bytes in base64",
             _ => null,
         };
         if (problem is not null)

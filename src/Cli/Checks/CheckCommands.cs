@@ -6,10 +6,10 @@ using Membership.Client;
 
 namespace Membership.Cli.Checks;
 
-/// <summary><c>mbr check</c>: one judgement for a monitoring system. Exits 0 ok, 7 warning, 2 critical; 3 and above when nothing could be found out.</summary>
+/// <summary><c>mbr check</c>: health checks for monitoring systems. Exits 0 for OK, 7 for a warning and 2 for critical. Other codes from 3 upwards mean that the check could not run.</summary>
 internal static class CheckCommands
 {
-    /// <summary>Exit code of a plugin that could not find out.</summary>
+    /// <summary>The Nagios plugin exit code for UNKNOWN.</summary>
     private const int PluginUnknown = 3;
 
     private const long ThresholdMax = 1_000_000;
@@ -21,11 +21,11 @@ internal static class CheckCommands
     {
         var exclusive = new Option<bool>("--exclusive")
         {
-            Description = "Critical also while a node outside may still act: for scripts that must not run on two sides at one time. The answer holds for as long as it says.",
+            Description = "Also report critical while a node outside the view may still hold a lease. Use this in scripts that must never run in two partitions at once. The result is valid for the duration it prints.",
         };
         var command = Create(
-            host, "quorum", "Critical without quorum, a warning when a node is missing or few votes can be spared.",
-            "Warn when fewer votes than this can be spared (default 1).", "Critical when fewer votes than this can be spared (default 0).",
+            host, "quorum", "Critical if quorum is lost. Warning if a node is missing or few spare votes remain.",
+            "Warn if there are fewer spare votes than this (default 1).", "Critical if there are fewer spare votes than this (default 0).",
             async (context, parse, daemon, warning, critical, cancellationToken) =>
             {
                 if (!parse.GetValue(exclusive))
@@ -43,28 +43,28 @@ internal static class CheckCommands
 
     /// <summary>Builds <c>check problems</c>.</summary>
     public static Command Problems(CliHost host) => Create(
-        host, "problems", "Critical when something that should be served is not, a warning when the cluster could bear more than it can now: what mbr status says, without what is hidden.",
-        "Warn from this many problems (default 1).", "Critical from this many problems (default: when one is critical).",
+        host, "problems", "Critical if a service is down. Warning if redundancy is reduced. Checks the problems that mbr status shows, except hidden ones.",
+        "Warn at this many problems or more (default 1).", "Critical at this many problems or more (default: if any problem is critical).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ProblemChecks.Of(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check links</c>.</summary>
     public static Command Links(CliHost host) => Create(
-        host, "links", "Critical when a peer has no link left, a warning when a link of this node is not up.",
-        "Warn from this many links that are not up (default 1).", "Critical from this many links that are not up (default: when a peer has none left).",
+        host, "links", "Critical if all links to a peer are down. Warning if any link of this node is not up.",
+        "Warn if this many links or more are not up (default 1).", "Critical if this many links or more are not up (default: if no link to some peer is up).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ClusterChecks.Links(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check resources</c>.</summary>
     public static Command Resources(CliHost host) => Create(
-        host, "resources", "Critical when a resource should run and does not, a warning when one failed or is on its way, or when a node could not take one over.",
-        "Warn from this many resources that failed or are on their way and nodes that have no keeper or another resources section (default 1).", "Critical from this many resources that should run and do not (default 1).",
+        host, "resources", "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
+        "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.", "Critical if this many resources or more should be running but are not (default 1).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ResourceChecks.Of(await ResourceReader.ReadAsync(context, daemon, cancellationToken), ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
 
     private static Command Create(CliHost host, string name, string description, string warnText, string critText, Judge judge)
     {
-        var format = new Option<string>("--format") { Description = "Form of the answer.", HelpName = "FORMAT", DefaultValueFactory = static _ => "nagios" };
+        var format = new Option<string>("--format") { Description = "Output format.", HelpName = "FORMAT", DefaultValueFactory = static _ => "nagios" };
         format.AcceptOnlyFromAmong("nagios", "json", "prometheus");
         var warn = new Option<long?>("--warn") { Description = warnText, HelpName = "N" };
         var crit = new Option<long?>("--crit") { Description = critText, HelpName = "N" };
@@ -72,7 +72,7 @@ internal static class CheckCommands
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var form = context.Json ? "json" : parse.GetRequiredValue(format);
-            var isPlugin = form == "nagios" && parse.GetResult(format) is { Implicit: false };   // a monitoring system knows the codes 0 to 3; scripts have those of mbr
+            var isPlugin = form == "nagios" && parse.GetResult(format) is { Implicit: false };   // Nagios expects codes 0 to 3; scripts get mbr's codes.
             var (warning, critical) = (Threshold(parse, warn), Threshold(parse, crit));
             try
             {
@@ -88,7 +88,7 @@ internal static class CheckCommands
             }
             catch (CliException unknown) when (form == "nagios")
             {
-                await host.Out.WriteLineAsync(CheckResult.Unknown(name, $"{unknown.Entry.Code} {unknown.Message}")); // a monitoring system reads nothing else
+                await host.Out.WriteLineAsync(CheckResult.Unknown(name, $"{unknown.Entry.Code} {unknown.Message}")); // Nagios reads only standard output.
                 if (isPlugin) return PluginUnknown;
                 throw;
             }

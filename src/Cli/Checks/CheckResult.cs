@@ -3,36 +3,36 @@ using System.Text;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>How well something is.</summary>
+/// <summary>The severity of a health check result.</summary>
 internal enum CheckState
 {
-    /// <summary>As it should be.</summary>
+    /// <summary>The check found no problem.</summary>
     Ok,
 
-    /// <summary>It works, but deserves attention.</summary>
+    /// <summary>The checked component works but needs attention.</summary>
     Warning,
 
-    /// <summary>It does not work.</summary>
+    /// <summary>The checked component does not work.</summary>
     Critical,
 }
 
-/// <summary>One figure of a check, with its labels.</summary>
-/// <param name="Name">As in Prometheus, without the prefix membership_.</param>
-/// <param name="Help">One sentence.</param>
-/// <param name="Value">The figure.</param>
-/// <param name="Labels">Name and value of each label.</param>
+/// <summary>One metric sample produced by a health check.</summary>
+/// <param name="Name">The Prometheus metric name, without the <c>membership_</c> prefix.</param>
+/// <param name="Help">The one-sentence Prometheus help text.</param>
+/// <param name="Value">The value of the sample.</param>
+/// <param name="Labels">The name and value of each Prometheus label.</param>
 internal sealed record CheckValue(string Name, string Help, double Value, params IReadOnlyList<(string Name, string Value)> Labels);
 
-/// <summary>What a check found.</summary>
-/// <param name="Check">quorum, exclusive, links or resources.</param>
-/// <param name="State">How well it is.</param>
-/// <param name="Message">One sentence.</param>
-/// <param name="Summary">The figures worth a graph, for Nagios.</param>
-/// <param name="Values">All figures.</param>
+/// <summary>The result of a health check, which can be formatted for Nagios, for Prometheus or as JSON.</summary>
+/// <param name="Check">The name of the check: problems, quorum, exclusive, links or resources.</param>
+/// <param name="State">The severity of the result.</param>
+/// <param name="Message">A one-line description of the result.</param>
+/// <param name="Summary">The main values, used as Nagios performance data and in the JSON output.</param>
+/// <param name="Values">All metric samples, used in the Prometheus output.</param>
 internal sealed record CheckResult(
     string Check, CheckState State, string Message, IReadOnlyList<(string Name, double Value)> Summary, IReadOnlyList<CheckValue> Values)
 {
-    /// <summary>0 ok, 7 warning, 2 critical.</summary>
+    /// <summary>The exit code of mbr for this result: 0 for OK, 7 for a warning, 2 for critical.</summary>
     public int ExitCode => State switch
     {
         CheckState.Ok => Run.ExitCode.Ok,
@@ -40,7 +40,7 @@ internal sealed record CheckResult(
         _ => Run.ExitCode.NotQuorate,
     };
 
-    /// <summary>ok, warning or critical.</summary>
+    /// <summary>Returns the name of a state as printed: ok, warning or critical.</summary>
     public static string WordOf(CheckState state) => state switch
     {
         CheckState.Ok => "ok",
@@ -48,17 +48,17 @@ internal sealed record CheckResult(
         _ => "critical",
     };
 
-    /// <summary>The line of a Nagios plugin: service, state, sentence, and figures behind a bar.</summary>
+    /// <summary>Formats the result as a Nagios plugin line: service, state and message, then performance data after a <c>|</c>.</summary>
     public string ToNagios()
     {
         var figures = string.Join(' ', Summary.Select(static figure => $"{figure.Name}={Number(figure.Value)}"));
         return $"{Check.ToUpperInvariant()} {WordOf(State).ToUpperInvariant()} - {Harmless(Message)} | {figures}";
     }
 
-    /// <summary>What Nagios shows when nothing could be found out.</summary>
+    /// <summary>Formats the Nagios UNKNOWN line for a check that could not run.</summary>
     public static string Unknown(string check, string problem) => $"{check.ToUpperInvariant()} UNKNOWN - {Harmless(problem)}";
 
-    /// <summary>One JSON object.</summary>
+    /// <summary>Formats the result as one JSON object.</summary>
     public string ToJson() => JsonText.Object(json =>
     {
         json.WriteString("check", Check);
@@ -71,7 +71,7 @@ internal sealed record CheckResult(
         json.WriteEndObject();
     });
 
-    /// <summary>The text format of Prometheus, for the textfile collector.</summary>
+    /// <summary>Formats the result in the Prometheus text format, for the node exporter's textfile collector.</summary>
     public string ToPrometheus()
     {
         var text = new StringBuilder();
@@ -93,6 +93,6 @@ internal sealed record CheckResult(
 
     private static string Number(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);
 
-    // A bar would begin the figures.
+    // Nagios treats a '|' as the start of the performance data, so the message must not contain one.
     private static string Harmless(string text) => Escape.ForTerminal(text).Replace('|', '/');
 }

@@ -5,13 +5,13 @@ using Membership.V1;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>Judges quorum and links by thresholds. Pure.</summary>
+/// <summary>Evaluates the quorum and link health checks against thresholds. Has no side effects.</summary>
 internal static class ClusterChecks
 {
-    /// <summary>Of a node whose disk takes no more writes: it is here, and ends with the next change of the cluster.</summary>
+    /// <summary>The problem kind of a node that cannot write to its disk. Such a node is still a member but stops at the next cluster change.</summary>
     private const string AboutToStop = "disk-full";
 
-    /// <summary>Quorum: critical when lost or when fewer than <paramref name="critical"/> votes could be spared, a warning below <paramref name="warning"/>, when somebody is missing or is about to stop.</summary>
+    /// <summary>Checks quorum. The result is critical if quorum is lost or there are fewer than <paramref name="critical"/> spare votes. It is a warning if there are fewer than <paramref name="warning"/> spare votes, or if a node is missing or about to stop.</summary>
     public static CheckResult Quorum(Quorum quorum, ProblemList problems, long warning, long critical)
     {
         var stopping = problems.Felt.Where(static problem => ProblemList.KindOf(problem) == AboutToStop).ToList();
@@ -20,7 +20,7 @@ internal static class ClusterChecks
         var state = !quorum.Quorate || spare < critical ? CheckState.Critical
             : spare < warning || missing.Count + stopping.Count > 0 ? CheckState.Warning
             : CheckState.Ok;
-        // The daemon's reason usually has the votes and the missing nodes in it.
+        // The daemon's reason usually includes the vote count and the missing nodes already, so avoid repeating them.
         var votes = $"{quorum.Votes} of {quorum.VotesExpected} votes, need {quorum.VotesNeeded}";
         var reason = quorum.Reason.StartsWith(votes, StringComparison.Ordinal) ? quorum.Reason : quorum.Reason.Length > 0 ? $"{votes}: {quorum.Reason}" : votes;
         var message = $"{(quorum.Quorate ? "quorate" : "not quorate")}, {reason}" +
@@ -29,30 +29,30 @@ internal static class ClusterChecks
         return new CheckResult("quorum", state, message,
             [("quorate", quorum.Quorate ? 1 : 0), ("votes", quorum.Votes), ("needed", quorum.VotesNeeded), ("expected", quorum.VotesExpected), ("spare", spare), ("missing", missing.Count)],
             [
-                new CheckValue("quorate", "1 when this side may act.", quorum.Quorate ? 1 : 0),
+                new CheckValue("quorate", "1 if this partition has quorum.", quorum.Quorate ? 1 : 0),
                 Votes("present", quorum.Votes), Votes("needed", quorum.VotesNeeded), Votes("expected", quorum.VotesExpected),
                 .. quorum.Members.Select(static member => new CheckValue("member_present", "1 when the configured node is in the view.", member.Present ? 1 : 0, ("node", member.Name))),
             ]);
     }
 
-    /// <summary>Whether this side may act while nobody else can: critical at any other time, so that a script can stop at exit code 0.</summary>
+    /// <summary>Checks that this partition has quorum and that no node outside it can still hold a lease. Any other state is critical, so a script can rely on exit code 0.</summary>
     public static CheckResult Exclusive(ExclusiveTime time)
     {
-        // Looked at once, so that verdict, sentence and numbers are of one moment.
+        // Read the time-dependent values once, so that the state, the message and the metrics describe the same instant.
         var (quorum, left, beginsIn) = (time.Quorum, time.Left, time.BeginsIn);
         var isNow = quorum.QuorateUntilNs != 0 && left > TimeSpan.Zero && beginsIn == TimeSpan.Zero;
         var reason = quorum.Reason.Length > 0 ? $": {quorum.Reason}" : "";
         return new CheckResult("exclusive", isNow ? CheckState.Ok : CheckState.Critical, $"{QuorumText.Exclusive(quorum, left, beginsIn)}{reason}",
             [("exclusive", isNow ? 1 : 0), ("quorate", quorum.Quorate ? 1 : 0), ("for_ms", Math.Floor(left.TotalMilliseconds)), ("in_ms", Math.Ceiling(beginsIn.TotalMilliseconds))],
             [
-                new CheckValue("exclusive", "1 when this side may act and nobody else can.", isNow ? 1 : 0),
-                new CheckValue("quorate", "1 when this side may act.", quorum.Quorate ? 1 : 0),
-                new CheckValue("exclusive_left_seconds", "What is left of the time in which nobody else can act, were it not renewed.", left.TotalSeconds),
-                new CheckValue("exclusive_begins_seconds", "What is left until the time in which nobody else can act begins.", beginsIn.TotalSeconds),
+                new CheckValue("exclusive", "1 if this partition has quorum and no other node can still hold a lease.", isNow ? 1 : 0),
+                new CheckValue("quorate", "1 if this partition has quorum.", quorum.Quorate ? 1 : 0),
+                new CheckValue("exclusive_left_seconds", "Seconds until this partition's exclusive period ends, unless it is renewed.", left.TotalSeconds),
+                new CheckValue("exclusive_begins_seconds", "Seconds until this partition's exclusive period begins.", beginsIn.TotalSeconds),
             ]);
     }
 
-    /// <summary>Links of this node: critical from <paramref name="critical"/> links that are not up, or when a peer has none left; a warning from <paramref name="warning"/>.</summary>
+    /// <summary>Checks this node's links. The result is critical if at least <paramref name="critical"/> links are not up or, without that threshold, if no link to some peer is up. It is a warning if at least <paramref name="warning"/> links are not up.</summary>
     public static CheckResult Links(GetStatusResponse status, long warning, long? critical)
     {
         var links = status.Nodes.SelectMany(static node => node.Links.Select(link => (Peer: node.Name, Link: link))).ToList();
@@ -62,14 +62,14 @@ internal static class ClusterChecks
         var state = isCritical ? CheckState.Critical : broken.Count >= warning && broken.Count > 0 ? CheckState.Warning : CheckState.Ok;
         var message = $"{links.Count - broken.Count} of {links.Count} links up" +
             (broken.Count > 0 ? $"; not up: {NameList.Of([.. broken.Select(static each => $"{each.Peer}/{each.Link.Name}")])}" : "") +
-            (lost.Count > 0 ? $"; without any link: {NameList.Of(lost)}" : "");
+            (lost.Count > 0 ? $"; no working link to: {NameList.Of(lost)}" : "");
         return new CheckResult("links", state, message,
             [("up", links.Count - broken.Count), ("down", broken.Count), ("peers_without_link", lost.Count), ("loss_max", links.Count > 0 ? links.Max(static each => each.Link.Loss) : 0)],
             [
                 .. links.Select(static each => new CheckValue("link_up", "1 when the link to the peer is up in both directions.", each.Link.State == LinkState.Up ? 1 : 0, ("peer", each.Peer), ("link", each.Link.Name))),
                 .. links.Where(static each => each.Link.RttUs > 0)
-                    .Select(static each => new CheckValue("link_rtt_seconds", "Round trip on the link.", each.Link.RttUs / 1e6, ("peer", each.Peer), ("link", each.Link.Name))),
-                .. links.Select(static each => new CheckValue("link_loss_ratio", "Loss on the link over the last minute.", each.Link.Loss, ("peer", each.Peer), ("link", each.Link.Name))),
+                    .Select(static each => new CheckValue("link_rtt_seconds", "Round-trip time of the link.", each.Link.RttUs / 1e6, ("peer", each.Peer), ("link", each.Link.Name))),
+                .. links.Select(static each => new CheckValue("link_loss_ratio", "Packet loss on the link over the last minute.", each.Link.Loss, ("peer", each.Peer), ("link", each.Link.Name))),
             ]);
     }
 

@@ -5,19 +5,19 @@ using Membership.V1;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>Where the doctor looks.</summary>
-/// <param name="ConfigurationFile">The configuration.</param>
-/// <param name="Node">Name of this node; null: the host name.</param>
-/// <param name="StateDirectory">The daemon's memory.</param>
+/// <summary>The files and the node that <c>mbr doctor</c> examines.</summary>
+/// <param name="ConfigurationFile">The path of the configuration file.</param>
+/// <param name="Node">The name of this node, or null to detect it from the daemon or the host name.</param>
+/// <param name="StateDirectory">The directory in which the daemon persists its state.</param>
 internal sealed record DoctorPlaces(string ConfigurationFile, string? Node, string StateDirectory);
 
-/// <summary>Looks at everything that commonly goes wrong, in the order in which one builds on the other. Nothing is changed.</summary>
+/// <summary>Checks for common setup and cluster faults, in dependency order. Changes nothing.</summary>
 internal sealed class Doctor(CommandContext context, DoctorPlaces places)
 {
     private readonly List<Finding> _findings = [];
     private SilentDaemon? _silent;
 
-    /// <summary>All findings; none of them throws.</summary>
+    /// <summary>Runs all checks and returns their findings. A failed check becomes a finding, not an exception.</summary>
     public async Task<IReadOnlyList<Finding>> ExamineAsync(bool socketIsNamed, CancellationToken cancellationToken)
     {
         var configuration = await ConfigurationAsync(cancellationToken);
@@ -29,9 +29,9 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
         if (configuration?.Nodes.FirstOrDefault(node => node.Name == self) is { } node)
             _findings.AddRange(MachineFindings.Ports(node, daemonRuns));
         else if (self is null && configuration is { Nodes.Count: > 0 })
-            _findings.Add(Finding.Bad("node", $"this machine ({Environment.MachineName}) is none of the nodes {string.Join(", ", configuration.Nodes.Select(static each => each.Name))}, neither by its name nor by an address", "correct the names, or start the daemon with --node NAME"));
+            _findings.Add(Finding.Bad("node", $"this host ({Environment.MachineName}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(static each => each.Name))} by name or address", "correct the node names, or start the daemon with --node NAME"));
         else
-            _findings.Add(Finding.Skipped("port", $"the links of {self ?? "this node"} are not known: no node of that name, or no good configuration (--config FILE, --node NAME)"));
+            _findings.Add(Finding.Skipped("port", $"the links of {self ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use --config FILE, --node NAME)"));
         _findings.Add(MachineFindings.StateDirectory(places.StateDirectory, daemonRuns));
         _findings.Add(MachineFindings.ClockSource());
         _findings.Add(await MachineFindings.StallsAsync(TimeProvider.System, configuration?.LinkDownMs ?? 0, cancellationToken));
@@ -45,20 +45,20 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
         var file = places.ConfigurationFile;
         if (!File.Exists(file))
         {
-            _findings.Add(Finding.Bad("configuration", $"{file} does not exist or may not be seen", "copy it from another node, write one with mbr config init, or name it with --config FILE"));
+            _findings.Add(Finding.Bad("configuration", $"{file} does not exist or is not accessible", "copy it from another node, create it with mbr config init, or specify its path with --config FILE"));
             return null;
         }
         try
         {
             var configuration = await CheckedConfiguration.ReadAsync(context.Host, file, places.Node, cancellationToken);
             foreach (var mistake in configuration.Mistakes)
-                _findings.Add(Finding.Bad(mistake.File == file ? "configuration" : "key", $"{mistake.Place} {mistake.Text}", "repair it, then mbr config check"));
+                _findings.Add(Finding.Bad(mistake.File == file ? "configuration" : "key", $"{mistake.Place} {mistake.Text}", "fix the error, then run mbr config check"));
             _findings.AddRange(configuration.Warnings.Select(warning => OfWarning(warning, file)));
             if (configuration.Mistakes.Count > 0)
                 return null;
             _findings.Add(Finding.Good("configuration", $"{file}: {Counted.Of(configuration.Nodes.Count, "node")}, digest {configuration.Digest}"));
             if (File.Exists(configuration.KeyFile))
-                _findings.Add(Finding.Good("key", $"{configuration.KeyFile} is closed to others and has an active key"));
+                _findings.Add(Finding.Good("key", $"{configuration.KeyFile} is not accessible to other users and has an active key"));
             return configuration;
         }
         catch (CliException error)
@@ -68,8 +68,8 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
         }
     }
 
-    /// <summary>The finding for a warning of the configuration check.</summary>
-    /// <remarks>An exclusive resource without fencing is a valid choice. It is a note here, as in <c>mbr status</c>.</remarks>
+    /// <summary>Converts a warning from the configuration check into a finding.</summary>
+    /// <remarks>An exclusive resource without fencing is a valid choice, so that warning is only a note here, as in <c>mbr status</c>.</remarks>
     public static Finding OfWarning(ConfigurationRemark warning, string file) => new(
         warning.File == file ? "configuration" : "key",
         warning.Path.Split('.') is [var section, .., "exclusive"] && section.StartsWith("resources", StringComparison.Ordinal)
@@ -103,8 +103,8 @@ internal sealed class Doctor(CommandContext context, DoctorPlaces places)
         {
             var status = await here.ReadStatusAsync(daemon, cancellationToken);
             _findings.Add(status.RingState is "operational"
-                ? Finding.Good("daemon", $"{status.NodeName} runs {status.Version} and answers at {here.Socket}")
-                : Finding.Warning("daemon", $"{status.NodeName} answers, but its ring is in state {status.RingState}", "wait some seconds, then see mbr status and the log"));
+                ? Finding.Good("daemon", $"{status.NodeName} runs {status.Version} and responds at {here.Socket}")
+                : Finding.Warning("daemon", $"{status.NodeName} responds, but its ring is in state {status.RingState}", "wait a few seconds, then check mbr status and the daemon's log"));
             return status;
         }
         catch (CliException error)

@@ -4,19 +4,19 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Checks;
 
-/// <summary><c>mbr doctor</c>: looks at everything that commonly goes wrong and says how to repair it. Exits 7 on warnings, 2 when something does not work.</summary>
+/// <summary><c>mbr doctor</c>: diagnoses common faults and suggests fixes. Exits 7 on warnings and 2 on critical findings.</summary>
 internal static class DoctorCommand
 {
-    /// <summary>Cells in front of what was found.</summary>
+    /// <summary>The terminal column at which the text of a finding starts.</summary>
     private const int TextAt = 26;
 
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr doctor</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var file = new Option<string>("--config") { Description = "The configuration.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
-        var node = new Option<string?>("--node") { Description = "Which node of the configuration this is (default: the daemon's, or the host name).", HelpName = "NAME" };
+        var file = new Option<string>("--config") { Description = "The configuration file.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
+        var node = new Option<string?>("--node") { Description = "The name of this node in the configuration (default: the daemon's node name, or the host name).", HelpName = "NAME" };
         var state = new Option<string>("--state-dir") { Description = "The daemon's state directory.", HelpName = "DIR", DefaultValueFactory = static _ => "/var/lib/membership" };
-        var command = new Command("doctor", "Look at configuration, key, ports, state directory, clock, links, versions and quorum, and say how to repair what is wrong. Works without a daemon too. Exits 7 on warnings, 2 when something does not work.")
+        var command = new Command("doctor", "Check the configuration, key, ports, state directory, clock, links, versions and quorum, and suggest fixes. Also works without a running daemon. Exits 7 on warnings, 2 if something is broken.")
         {
             file, node, state,
         };

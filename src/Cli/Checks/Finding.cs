@@ -1,21 +1,21 @@
 namespace Membership.Cli.Checks;
 
-/// <summary>One line of the doctor.</summary>
-/// <param name="Check">What was looked at: configuration, key, port, ...</param>
-/// <param name="State">Null: it could not be looked at, and <paramref name="Text"/> says why.</param>
-/// <param name="Text">One sentence with the values.</param>
-/// <param name="Fix">What to do; empty when nothing.</param>
+/// <summary>The result of one check of <c>mbr doctor</c>.</summary>
+/// <param name="Check">The name of the check, such as configuration, key or port.</param>
+/// <param name="State">The severity, or null if the check was skipped. <paramref name="Text"/> then gives the reason.</param>
+/// <param name="Text">A one-sentence description that includes the observed values.</param>
+/// <param name="Fix">The suggested fix, or empty if no action is needed.</param>
 internal sealed record Finding(string Check, CheckState? State, string Text, string Fix)
 {
-    /// <summary>All is well.</summary>
+    /// <summary>Creates a finding for a check that passed.</summary>
     public static Finding Good(string check, string text) => new(check, CheckState.Ok, text, "");
 
-    /// <summary>It works, but deserves attention.</summary>
+    /// <summary>Creates a finding for something that works but needs attention.</summary>
     public static Finding Warning(string check, string text, string fix) => new(check, CheckState.Warning, text, fix);
 
-    /// <summary>It does not work.</summary>
+    /// <summary>Creates a critical finding for something that does not work.</summary>
     public static Finding Bad(string check, string text, string fix) => new(check, CheckState.Critical, text, fix);
 
-    /// <summary>It could not be looked at.</summary>
+    /// <summary>Creates a finding for a check that could not run.</summary>
     public static Finding Skipped(string check, string why) => new(check, null, why, "");
 }

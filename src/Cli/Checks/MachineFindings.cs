@@ -5,62 +5,62 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>What can be seen on this machine without a daemon: addresses and ports, the state directory, the clock.</summary>
+/// <summary>Host checks of <c>mbr doctor</c> that need no daemon: addresses and ports, the state directory, the clock source and timer latency.</summary>
 internal static class MachineFindings
 {
-    /// <summary>Timers of the measurement of stalls.</summary>
+    /// <summary>The number of timer delays sampled to detect scheduling stalls.</summary>
     public const int StallSamples = 50;
 
-    /// <summary>Room that the state directory should have, bytes.</summary>
+    /// <summary>The minimum free space for the state directory, in bytes.</summary>
     public const long FreeBytesMin = 16 * 1024 * 1024;
 
     private static readonly TimeSpan StallPace = TimeSpan.FromMilliseconds(10);
     private static readonly string[] SlowClocks = ["hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit"];
 
-    /// <summary>Each link of the node: is its address on this machine, and is its port free, or held by a running daemon.</summary>
+    /// <summary>Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.</summary>
     public static IEnumerable<Finding> Ports(ConfiguredNode node, bool daemonRuns)
     {
         for (var index = 0; index < node.Links.Count; index++)
         {
             var name = $"link {(char)('A' + index)} {node.Links[index]}";
             yield return !IPEndPoint.TryParse(node.Links[index], out var address)
-                ? Finding.Skipped("port", $"{name} is no address")
+                ? Finding.Skipped("port", $"{name} is not a valid address")
                 : Port(name, address, daemonRuns);
         }
     }
 
-    /// <summary>The state directory: there, closed to others, with room.</summary>
+    /// <summary>Checks that the state directory is accessible only to its owner and has enough free space.</summary>
     public static Finding StateDirectory(string path, bool daemonRuns)
     {
         try
         {
             if (!Directory.Exists(path))
                 return daemonRuns
-                    ? Finding.Skipped("state", $"{path} is not there, though a daemon runs: it uses another (--state-dir)")
-                    : Finding.Good("state", $"{path} is not there; the daemon makes it at its first start");
+                    ? Finding.Skipped("state", $"{path} does not exist, so the running daemon uses a different directory (use --state-dir)")
+                    : Finding.Good("state", $"{path} does not exist yet; the daemon creates it at its first start");
             var mode = File.GetUnixFileMode(path);
             const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
             if ((mode & Others) != 0)
-                return Finding.Warning("state", $"{path} has mode {Convert.ToString((int)mode, 8)}, open to others than its owner", $"chmod 0700 {path}");
+                return Finding.Warning("state", $"{path} has mode {Convert.ToString((int)mode, 8)}, so other users can access it", $"chmod 0700 {path}");
             var free = new DriveInfo(path).AvailableFreeSpace;
             return free < FreeBytesMin
-                ? Finding.Bad("state", $"{path} has room for {free / 1024} KiB only; the daemon ends when it cannot write", "make room on that file system")
-                : Finding.Good("state", $"{path} is closed to others and has room");
+                ? Finding.Bad("state", $"{path} has only {free / 1024} KiB free; the daemon exits if it cannot write", "free up space on that file system")
+                : Finding.Good("state", $"{path} is not accessible to other users and has enough free space");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return Finding.Skipped("state", $"{path} cannot be looked at: {error.Message}");
+            return Finding.Skipped("state", $"cannot inspect {path}: {error.Message}");
         }
     }
 
-    /// <summary>The kernel's clock source; slow ones cost a system call for each look.</summary>
+    /// <summary>Checks the kernel's clock source. With a slow source, every clock read costs a system call.</summary>
     public static Finding ClockSource(string file = "/sys/devices/system/clocksource/clocksource0/current_clocksource")
     {
         try
         {
             var source = File.ReadAllText(file).Trim();
             return SlowClocks.Contains(source)
-                ? Finding.Warning("clock", $"the clock source is {source}, which is slow", "look why the kernel does not use tsc (dmesg | grep -i clocksource), and the settings of the hypervisor")
+                ? Finding.Warning("clock", $"the clock source is {source}, which is slow", "find out why the kernel does not use tsc (dmesg | grep -i clocksource), and check the hypervisor settings")
                 : Finding.Good("clock", $"the clock source is {source}");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -69,7 +69,7 @@ internal static class MachineFindings
         }
     }
 
-    /// <summary>Measures for half a second how late a timer fires here.</summary>
+    /// <summary>Measures for half a second how late timers fire on this host, to detect scheduling stalls.</summary>
     public static async Task<Finding> StallsAsync(TimeProvider time, double linkDownMs, CancellationToken cancellationToken)
     {
         var worst = TimeSpan.Zero;
@@ -83,13 +83,13 @@ internal static class MachineFindings
         return Stalls(worst, linkDownMs);
     }
 
-    /// <summary>Judges the latest timer against the time after which a silent node counts as lost.</summary>
+    /// <summary>Compares the worst timer delay with the timeout after which a silent node is considered lost.</summary>
     public static Finding Stalls(TimeSpan worst, double linkDownMs)
     {
-        var limit = linkDownMs > 0 ? linkDownMs : 600; // of the profile lan
-        var text = string.Create(CultureInfo.InvariantCulture, $"the latest of {StallSamples} timers was {worst.TotalMilliseconds:0.0} ms late; a node is lost after {limit:0} ms of silence");
+        var limit = linkDownMs > 0 ? linkDownMs : 600; // The default of the lan timing profile.
+        var text = string.Create(CultureInfo.InvariantCulture, $"the worst delay of {StallSamples} timers was {worst.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
         return worst.TotalMilliseconds >= limit / 4
-            ? Finding.Warning("stalls", text, "look for load, swapping or a paused virtual machine (uptime; vmstat 1), or choose slower timing")
+            ? Finding.Warning("stalls", text, "check for high load, swapping or a paused virtual machine (uptime; vmstat 1), or configure longer timeouts")
             : Finding.Good("stalls", text);
     }
 
@@ -102,18 +102,18 @@ internal static class MachineFindings
             using var tripwire = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             tripwire.Bind(address);
             return daemonRuns
-                ? Finding.Warning("port", $"{name} is free, though a daemon runs: it is not bound there", "the file has another address than the running daemon: mbr config diff says whether a reload or a restart of it is needed")
+                ? Finding.Warning("port", $"{name} is free, but the running daemon should be bound to it", "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
                 : Finding.Good("port", $"{name} is free");
         }
         catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             return daemonRuns
                 ? Finding.Good("port", $"{name} is bound")
-                : Finding.Bad("port", $"{name} is taken by another program", $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
+                : Finding.Bad("port", $"{name} is in use by another program", $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
         }
         catch (SocketException missing) when (missing.SocketErrorCode == SocketError.AddressNotAvailable)
         {
-            return Finding.Bad("port", $"{name}: this machine does not have the address", "see ip address; is --node right?");
+            return Finding.Bad("port", $"{name}: this host does not have that address", "check the output of ip address and the value of --node");
         }
         catch (SocketException other)
         {

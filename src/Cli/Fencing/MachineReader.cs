@@ -4,14 +4,14 @@ using Membership.V1;
 
 namespace Membership.Cli.Fencing;
 
-/// <summary>Reads the machines of a daemon and finds in them what the command line names.</summary>
+/// <summary>Reads the nodes' fencing state from a daemon and looks up nodes named on the command line.</summary>
 internal static class MachineReader
 {
-    /// <summary>Reads them within the time limit; an older daemon is an error that says what to upgrade.</summary>
+    /// <summary>Reads the fencing state of all nodes within the command's timeout. If the daemon is too old, the error names the node to upgrade.</summary>
     public static Task<MachineTable> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
-        AskAsync(context, daemon, "reading the machines", daemon.Fencing.ListAsync, cancellationToken);
+        AskAsync(context, daemon, "reading the fencing state", daemon.Fencing.ListAsync, cancellationToken);
 
-    /// <summary>Asks a daemon that may be too old for it.</summary>
+    /// <summary>Calls the fencing service, and throws MB1323 if the daemon is too old to support it.</summary>
     public static async Task<T> AskAsync<T>(CommandContext context, MembershipClient daemon, string doing, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         try
@@ -25,7 +25,7 @@ internal static class MachineReader
         }
     }
 
-    /// <summary>The machine of a node's name or number.</summary>
+    /// <summary>Finds a node by name or ID. Throws MB1013 if there is no such node.</summary>
     public static Machine Find(MachineTable table, string asked) =>
         table.Machines.FirstOrDefault(machine => machine.Name == asked)
         ?? table.Machines.FirstOrDefault(machine => machine.Node.ToString(CultureInfo.InvariantCulture) == asked)

@@ -4,11 +4,11 @@ using Membership.V1;
 
 namespace Membership.Cli.Fencing;
 
-/// <summary>Machines and their power as people read them, and as JSON fields.</summary>
-/// <param name="table">Knows the names.</param>
+/// <summary>Formats the nodes' power and fencing state as text or JSON.</summary>
+/// <param name="table">The fencing state of all nodes, also used to look up node names.</param>
 internal sealed class MachineText(MachineTable table)
 {
-    /// <summary>All machines, and a sentence for each that is not simply on.</summary>
+    /// <summary>Draws a table of all nodes, followed by notes on their power state, last fencing outcome and unreachable devices.</summary>
     public Screen Draw(Terminal terminal)
     {
         var list = new Table("NODE", "STATE", "ANSWERS", "WATCHDOG", "DEVICE");
@@ -19,22 +19,22 @@ internal sealed class MachineText(MachineTable table)
         foreach (var machine in table.Machines)
         {
             if (machine.Text.Length > 0) screen.Line(new Span($" {bar} {Sentence(machine)}."));
-            if (machine.Outcome.Length > 0) screen.Line(new Span($" {bar} {machine.Name} was switched off, or should have been. Then: {machine.Outcome.TrimEnd('.')}."));
+            if (machine.Outcome.Length > 0) screen.Line(new Span($" {bar} {machine.Name} was the target of a fencing operation. Outcome: {machine.Outcome.TrimEnd('.')}."));
             foreach (var reach in machine.Reach.Where(static reach => reach is { Asked: true, Answers: false }))
-                screen.Line(new Span($" {bar} {machine.Name}: its power devices do not answer {NameOf(reach.Node)}: {reach.Reason.TrimEnd('.')}.", Tone.Warning));
+                screen.Line(new Span($" {bar} {machine.Name}: its fence devices do not respond to {NameOf(reach.Node)}: {reach.Reason.TrimEnd('.')}.", Tone.Warning));
         }
-        if (!table.Quorate) screen.Line(new Span($" {bar} this side has no quorum and decides nothing: this is the last it knew.", Tone.Warning));
+        if (!table.Quorate) screen.Line(new Span($" {bar} this partition has no quorum; showing the last known state.", Tone.Warning));
         return screen;
     }
 
-    /// <summary>One machine with what happens to it, as a sentence without its end. What is on its way the daemon says in full.</summary>
+    /// <summary>Describes a node's power state in a sentence without a final period. During a power-off, the daemon's text replaces the state name.</summary>
     public static string Sentence(Machine machine)
     {
         var (phrase, text) = ($"{machine.Name} is {Words.Of(machine.State).Replace('-', ' ')}", machine.Text.TrimEnd('.'));
         return text.Length == 0 ? phrase : machine.State is MachineState.GoingOff or MachineState.SwitchingOff ? $"{machine.Name}: {text}" : $"{phrase}: {text}";
     }
 
-    /// <summary>All fields of a machine, inside an open object.</summary>
+    /// <summary>Writes all fields of a node's fencing state into the current JSON object.</summary>
     public void WriteFields(Utf8JsonWriter json, Machine machine)
     {
         json.WriteNumber("id", machine.Node);
@@ -74,16 +74,16 @@ internal sealed class MachineText(MachineTable table)
         _ => Tone.Warning,
     };
 
-    // Who can use the devices, and when they answered this node last.
+    // Lists the nodes that can reach the fence devices, and when the devices last responded to this node.
     private Span Answers(Machine machine)
     {
         if (machine.Reach.Count == 0) return new Span("-");
         var answering = machine.Reach.Where(static reach => reach is { Asked: true, Answers: true }).Select(reach => NameOf(reach.Node)).ToList();
-        if (answering.Count == 0) return machine.Reach.Any(static reach => reach.Asked) ? new Span("nobody", Tone.Bad) : new Span("not asked yet", Tone.Dim);
+        if (answering.Count == 0) return machine.Reach.Any(static reach => reach.Asked) ? new Span("none", Tone.Bad) : new Span("not probed yet", Tone.Dim);
         return new Span(NameList.Of(answering) + (machine.AnsweredMsAgo >= 0 ? $", {Durations.Age(machine.AnsweredMsAgo)} ago" : ""));
     }
 
-    // Devices of one level are off together; the next level is another way.
+    // All devices of one fencing level must be off together. The next level is a fallback.
     private static string Devices(Machine machine) => machine.Devices.Count == 0
         ? "-"
         : string.Join(", else ", machine.Devices.GroupBy(static device => device.Level).Select(static level => string.Join(" + ", level.Select(static device => $"{device.Agent} {device.Address}".TrimEnd()))));

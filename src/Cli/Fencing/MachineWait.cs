@@ -3,19 +3,19 @@ using Membership.V1;
 
 namespace Membership.Cli.Fencing;
 
-/// <summary>Waits until a machine is off, or has power again, and tells a terminal how it gets there.</summary>
-/// <param name="context">The command it runs in.</param>
-/// <param name="daemon">Where the change was made.</param>
-/// <param name="limit">How long; zero: not at all.</param>
+/// <summary>Waits until a node is powered off or on, and prints progress on an interactive terminal.</summary>
+/// <param name="context">The context of the running command.</param>
+/// <param name="daemon">The daemon that accepted the power request.</param>
+/// <param name="limit">The maximum time to wait. Zero means do not wait.</param>
 internal sealed class MachineWait(CommandContext context, MembershipClient daemon, TimeSpan limit)
 {
     private string _told = "";
 
-    /// <summary>Returns the machine as it is then.</summary>
-    /// <param name="changed">What the change returned.</param>
-    /// <param name="node">Number of the machine.</param>
-    /// <param name="isOn">Where the operator wants it.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Waits for the requested power state and returns the node's final fencing state.</summary>
+    /// <param name="changed">The table returned by the power request.</param>
+    /// <param name="node">The node ID.</param>
+    /// <param name="isOn">True to wait for power-on, false to wait for power-off.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<Machine> ForAsync(MachineTable changed, uint node, bool isOn, CancellationToken cancellationToken)
     {
         var machine = Find(changed, node);
@@ -24,12 +24,12 @@ internal sealed class MachineWait(CommandContext context, MembershipClient daemo
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, time.Token);
         try
         {
-            await using var tables = new WatchStream<MachineTable>(context, "waiting for the current machines", daemon.Fencing.WatchAsync, either.Token);
+            await using var tables = new WatchStream<MachineTable>(context, "waiting for the current fencing state", daemon.Fencing.WatchAsync, either.Token);
             while (!(isOn ? HasPower(machine) : IsOff(machine)))
             {
                 Tell(machine);
                 var next = await tables.NextAsync();
-                if (next.Era > changed.Era || (next.Era == changed.Era && next.Place >= changed.Place)) machine = Find(next, node);   // else it is from before the change
+                if (next.Era > changed.Era || (next.Era == changed.Era && next.Place >= changed.Place)) machine = Find(next, node);   // Ignore tables older than the request.
             }
             return machine;
         }
@@ -49,7 +49,7 @@ internal sealed class MachineWait(CommandContext context, MembershipClient daemo
         throw new CliException(ErrorCatalogue.MachineElsewise, ("node", machine.Name), ("goal", "off"), ("detail", Detail(machine)));
     }
 
-    private static string Detail(Machine machine) => MachineText.Sentence(machine) + (machine.Outcome.Length > 0 ? $"; the last attempt: {machine.Outcome.TrimEnd('.')}" : "");
+    private static string Detail(Machine machine) => MachineText.Sentence(machine) + (machine.Outcome.Length > 0 ? $"; last attempt: {machine.Outcome.TrimEnd('.')}" : "");
 
     private void Tell(Machine machine)
     {

@@ -3,28 +3,28 @@ using Membership.V1;
 
 namespace Membership.Cli.Fencing;
 
-/// <summary>Has the name of a machine typed a second time before it is switched off.</summary>
-/// <param name="host">Where it is typed.</param>
+/// <summary>Asks the operator to confirm a power-off by typing the node name again.</summary>
+/// <param name="host">Provides the streams for the prompt and the reply.</param>
 internal sealed class OffConfirmation(CliHost host)
 {
     private const int LineMax = 256;
 
-    /// <summary>Throws where the operator does not mean it.</summary>
-    /// <param name="machine">To be switched off.</param>
-    /// <param name="said">By the option for scripts; null: nothing.</param>
-    /// <param name="consequences">Sentences without their end.</param>
-    /// <param name="cancellationToken">The operator interrupts.</param>
+    /// <summary>Obtains the operator's confirmation, and throws MB1018 if it is not given.</summary>
+    /// <param name="machine">The node to power off.</param>
+    /// <param name="said">The value of <c>--yes</c>, or null to prompt.</param>
+    /// <param name="consequences">Sentences to print before the prompt, without final periods.</param>
+    /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
     public async Task GetAsync(Machine machine, string? said, IEnumerable<string> consequences, CancellationToken cancellationToken)
     {
-        if (said is null && host.InputIsRedirected) throw NotConfirmed(machine, "its name has to be typed again, and standard input is no terminal");
+        if (said is null && host.InputIsRedirected) throw NotConfirmed(machine, "confirmation is required, but standard input is not a terminal");
         if (said is null)
         {
             foreach (var consequence in consequences) await host.Error.WriteLineAsync(Escape.ForTerminal($"{consequence}."));
-            await host.Error.WriteAsync(Escape.ForTerminal($"Type {machine.Name} to switch it off: "));
+            await host.Error.WriteAsync(Escape.ForTerminal($"Type {machine.Name} to power it off: "));
             said = await ReadLineAsync(cancellationToken);
         }
 
-        if (said != machine.Name) throw NotConfirmed(machine, said.Length == 0 ? "nothing was typed" : $"{said} is not its name");
+        if (said != machine.Name) throw NotConfirmed(machine, said.Length == 0 ? "no name was entered" : $"{said} does not match the node name");
     }
 
     private static CliException NotConfirmed(Machine machine, string problem) => new(ErrorCatalogue.NotConfirmed, ("node", machine.Name), ("problem", problem));
@@ -35,7 +35,7 @@ internal sealed class OffConfirmation(CliHost host)
         var length = 0;
         while (length < LineMax && !line.AsSpan(0, length).Contains((byte)'\n'))
         {
-            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);   // a terminal cannot be told to stop reading
+            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);   // A terminal read cannot be cancelled.
             if (read == 0) break;
             length += read;
         }

@@ -3,39 +3,39 @@ using System.CommandLine.Completions;
 
 namespace Membership.Cli.Help;
 
-/// <summary>What completion and manual pages need of an option or argument.</summary>
-/// <param name="Name">With its dashes.</param>
-/// <param name="Aliases">Other spellings.</param>
-/// <param name="Description">One sentence or more.</param>
-/// <param name="ValueName">What stands for the value in help; null: it takes none.</param>
-/// <param name="Choices">The only values there are, or the likely ones.</param>
-/// <param name="IsRequired">The command refuses to run without it.</param>
+/// <summary>Describes an option or argument for shell completion and manual pages.</summary>
+/// <param name="Name">The name, including any leading dashes.</param>
+/// <param name="Aliases">Alternative names of the option.</param>
+/// <param name="Description">The help text, one or more sentences.</param>
+/// <param name="ValueName">The placeholder for the value in help output, or null if the option takes no value.</param>
+/// <param name="Choices">The allowed or suggested values.</param>
+/// <param name="IsRequired">Whether the command requires this option or argument.</param>
 internal sealed record OptionShape(
     string Name, IReadOnlyList<string> Aliases, string Description, string? ValueName, IReadOnlyList<string> Choices, bool IsRequired)
 {
     private static readonly string[] FileWords = ["FILE", "PATH", "DIR", "SOCK"];
 
-    /// <summary>Its value is the name of a file or folder.</summary>
+    /// <summary>Whether the value is a file or directory path.</summary>
     public bool TakesFile => ValueName is { } name && FileWords.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <summary>The command tree as plain data, read once from the commands that are really there.</summary>
-/// <param name="Path">Words behind <c>mbr</c>; empty for the root.</param>
-/// <param name="Description">What it does.</param>
-/// <param name="Runs">False: it only groups others.</param>
-/// <param name="Options">Its own and inherited ones.</param>
-/// <param name="Arguments">In order.</param>
-/// <param name="Commands">Below it, in the order of the help.</param>
+/// <summary>Describes a command and its subcommands as plain data, read once from the real command tree.</summary>
+/// <param name="Path">The command names that follow <c>mbr</c>, separated by spaces. Empty for the root command.</param>
+/// <param name="Description">The help text of the command.</param>
+/// <param name="Runs">True if the command has an action, false if it only groups subcommands.</param>
+/// <param name="Options">The command's own and inherited options.</param>
+/// <param name="Arguments">The positional arguments, in order.</param>
+/// <param name="Commands">The subcommands, in the order of the help output.</param>
 internal sealed record CommandShape(
     string Path, string Description, bool Runs, IReadOnlyList<OptionShape> Options, IReadOnlyList<OptionShape> Arguments, IReadOnlyList<CommandShape> Commands)
 {
-    /// <summary>The last word.</summary>
+    /// <summary>The command's own name, which is the last word of its path.</summary>
     public string Name => Path[(Path.LastIndexOf(' ') + 1)..];
 
-    /// <summary>Reads the tree.</summary>
+    /// <summary>Builds descriptors for the whole command tree.</summary>
     public static CommandShape Of(RootCommand root) => Of(root, "");
 
-    /// <summary>This command and everything below it.</summary>
+    /// <summary>Enumerates this command and all its descendants.</summary>
     public IEnumerable<CommandShape> All() => Commands.SelectMany(static command => command.All()).Prepend(this);
 
     private static CommandShape Of(Command command, string path) => new(

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Membership.Cli.Help;
 
-/// <summary><c>mbr completion</c>: a script that completes commands and options, made from the command tree.</summary>
+/// <summary><c>mbr completion</c>: prints a shell completion script generated from the command tree.</summary>
 internal static class CompletionCommand
 {
     private static readonly Dictionary<string, Func<CommandShape, string>> Shells = new(StringComparer.Ordinal)
@@ -12,14 +12,14 @@ internal static class CompletionCommand
         ["fish"] = FishCompletion.Render,
     };
 
-    /// <summary>Builds the command.</summary>
-    /// <param name="host">The process it runs in.</param>
-    /// <param name="build">Makes the tree of all commands.</param>
+    /// <summary>Builds <c>mbr completion</c>.</summary>
+    /// <param name="host">The streams and environment of the process.</param>
+    /// <param name="build">Builds the complete command tree.</param>
     public static Command Create(CliHost host, Func<CliHost, RootCommand> build)
     {
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish." };
         shell.AcceptOnlyFromAmong([.. Shells.Keys.Order(StringComparer.Ordinal)]);
-        var command = new Command("completion", "Write a script for the shell that completes commands and options; for bash: source <(mbr completion bash).") { shell };
+        var command = new Command("completion", "Print a shell completion script. For bash, load it with: source <(mbr completion bash).") { shell };
         command.SetAction(parse =>
         {
             host.Out.Write(Shells[parse.GetRequiredValue(shell)](CommandShape.Of(build(host))));

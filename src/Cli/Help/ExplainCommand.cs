@@ -3,16 +3,16 @@ using System.Text.Json;
 
 namespace Membership.Cli.Help;
 
-/// <summary><c>mbr explain</c>: an error of <c>mbr</c>, an event of the log or a problem of the cluster. Needs no daemon.</summary>
+/// <summary><c>mbr explain</c>: explains an mbr error code, a log event or a cluster problem. Works without a daemon.</summary>
 internal static class ExplainCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr explain</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var code = new Argument<string?>("CODE") { Description = "As printed: an error (MB1203), the number of a line of the log (1014), or the id of a problem (node-lost:n3).", Arity = ArgumentArity.ZeroOrOne, HelpName = "CODE" };
+        var code = new Argument<string?>("CODE") { Description = "An error code (MB1203), a log event number (1014) or a problem ID (node-lost:n3).", Arity = ArgumentArity.ZeroOrOne, HelpName = "CODE" };
         code.CompletionSources.Add(static _ => ErrorCatalogue.All.Select(static entry => entry.Code).Concat(ManualRow.Problems.SelectMany(static row => row.Names)).Select(static word => new System.CommandLine.Completions.CompletionItem(word)));
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("explain", "Explain an error code, an event of the log or a problem: what it means and what to do. Without a code, list all errors.") { code, json };
+        var command = new Command("explain", "Explain an error code, log event or problem, and how to fix it. Without a code, list all errors.") { code, json };
         command.SetAction(parse =>
         {
             if (parse.GetValue(code) is { } asked) One(host, asked, parse.GetValue(json));
@@ -22,7 +22,7 @@ internal static class ExplainCommand
         return command;
     }
 
-    // The log has its numbers in brackets; a number alone is an event before it is an error without its letters.
+    // The log prints event numbers in brackets. A bare number is looked up as a log event first, then as an error code without "MB".
     private static void One(CliHost host, string asked, bool isJson)
     {
         var word = asked.Trim('[', ']');
@@ -31,7 +31,7 @@ internal static class ExplainCommand
         if (isJson && found is not null && error is not null)
             host.Out.WriteLine(JsonText.Object(json => WriteBoth(json, error, word, found)));
         else if (found is not null)
-            Tell("event", word, found, error is null ? "" : $"\n  (the error {error.Code} is something else: mbr explain {error.Code})");
+            Tell("event", word, found, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
         else if (Find(ManualRow.Problems, word.Split(':')[0]) is { } problem)
             Tell("problem", word.Split(':')[0], problem, "");
         else if (error is not null)
@@ -62,10 +62,10 @@ internal static class ExplainCommand
         var table = new Table("CODE", "EXIT", "SENTENCE");
         foreach (var entry in ErrorCatalogue.All)
             table.Row(new Span(entry.Code), new Span(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)), new Span(entry.Sentence));
-        table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // a sentence that is left out would explain nothing
+        table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // Never drop the message column.
     }
 
-    /// <summary>A number that is both an error and a log event. Scripts rely on the error's fields, so the event gets its own.</summary>
+    /// <summary>Writes the JSON for a number that is both an error code and a log event. Scripts rely on the error's fields, so the event uses separate ones.</summary>
     private static void WriteBoth(Utf8JsonWriter json, ErrorEntry error, string number, ManualRow logEvent)
     {
         Write(json, error);

@@ -2,17 +2,17 @@ using System.CommandLine;
 
 namespace Membership.Cli.Help;
 
-/// <summary><c>mbr man</c>: the manual pages, made from the command tree; one to standard output or all into a folder.</summary>
+/// <summary><c>mbr man</c>: generates manual pages from the command tree. Prints one page or writes all of them to a directory.</summary>
 internal static class ManCommand
 {
-    /// <summary>Builds the command.</summary>
-    /// <param name="host">The process it runs in.</param>
-    /// <param name="build">Makes the tree of all commands.</param>
+    /// <summary>Builds <c>mbr man</c>.</summary>
+    /// <param name="host">The streams and environment of the process.</param>
+    /// <param name="build">Builds the complete command tree.</param>
     public static Command Create(CliHost host, Func<CliHost, RootCommand> build)
     {
         var page = new Argument<string?>("PAGE") { Description = "For example mbr, mbr-status or membershipd (default mbr).", Arity = ArgumentArity.ZeroOrOne };
-        var output = new Option<string?>("--out") { Description = "Folder to write all pages to; made when it is not there.", HelpName = "DIR" };
-        var command = new Command("man", "Write a manual page (read it with: mbr man mbr-quorum | man -l -), or with --out all of them into a folder.") { page, output };
+        var output = new Option<string?>("--out") { Description = "Write all pages to this directory, creating it if needed.", HelpName = "DIR" };
+        var command = new Command("man", "Print a manual page, or write all pages to a directory with --out. To read one: mbr man mbr-quorum | man -l -.") { page, output };
         command.SetAction(parse =>
         {
             var pages = ManPages.All(CommandShape.Of(build(host)));
@@ -31,7 +31,7 @@ internal static class ManCommand
         return found.Text ?? throw new CliException(ErrorCatalogue.NoSuchPage, ("page", asked));
     }
 
-    // Made files, so they replace those of an older version.
+    // The pages are generated files, so it is safe to overwrite those of an older version.
     private static void WriteAll(CliHost host, string folder, IReadOnlyList<(string File, string Text)> pages)
     {
         try

@@ -5,31 +5,31 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Help;
 
-/// <summary>The manual: mbr(1), one page for each word behind mbr, and membershipd(8). Made from the command tree, so that it cannot say anything else.</summary>
+/// <summary>Generates mbr(1), one manual page per top-level command, and membershipd(8). The mbr pages come from the command tree, so they always match the program.</summary>
 internal static class ManPages
 {
     private const string Manual = "Membership";
 
     private static readonly (string Name, string Meaning)[] Environment =
     [
-        ("MBR_SOCKET", "The daemon's socket, or https://HOST:PORT of another machine's daemon, where --socket does not say otherwise."),
-        (TlsFiles.AuthoritiesVariable, $"Authorities a remote daemon's certificate is checked against, PEM, where {TlsOptions.AuthoritiesName} does not say otherwise."),
-        (TlsFiles.CertificateVariable, $"Your certificate for a remote daemon, PEM, where {TlsOptions.CertificateName} does not say otherwise."),
-        (TlsFiles.KeyVariable, $"The key of that certificate, PEM, where {TlsOptions.KeyName} does not say otherwise."),
-        ("MBR_DAEMON", "The daemon's program for config check and config show, where it is not beside mbr."),
-        ("MBR_DAEMON_UID", "A user number, beside root and oneself, that the daemon may run as."),
-        ("MBR_DEBUG", "Any value: an error is followed by the exception behind it."),
-        ("NO_COLOR", "Any value: no colour. TERM=dumb has the same effect and stops redrawing."),
+        ("MBR_SOCKET", "The daemon's Unix socket, or https://HOST:PORT of a remote daemon. Overridden by --socket."),
+        (TlsFiles.AuthoritiesVariable, $"PEM file of the CA certificates used to verify a remote daemon. Overridden by {TlsOptions.AuthoritiesName}."),
+        (TlsFiles.CertificateVariable, $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateName}."),
+        (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyName}."),
+        ("MBR_DAEMON", "Path of the membershipd executable for config check and config show, if it is not in the same directory as mbr."),
+        ("MBR_DAEMON_UID", "An additional user ID that the daemon is trusted to run as. Root and your own user are always trusted."),
+        ("MBR_DEBUG", "If set, print the underlying exception after an error."),
+        ("NO_COLOR", "If set, disable colour. TERM=dumb disables both colour and redrawing."),
     ];
 
     private static readonly (string Name, string Meaning)[] Files =
     [
-        (ConfigCommands.DefaultFile, "The configuration, identical on all nodes."),
-        (CommonOptions.DefaultSocket, "The socket of the daemon."),
-        ("/var/lib/membership", "What the daemon must remember across restarts."),
+        (ConfigCommands.DefaultFile, "The configuration file, identical on all nodes."),
+        (CommonOptions.DefaultSocket, "The daemon's Unix socket."),
+        ("/var/lib/membership", "The daemon's state directory, which persists across restarts."),
     ];
 
-    /// <summary>File name and text of every page.</summary>
+    /// <summary>Returns the file name and roff source of every manual page.</summary>
     public static IReadOnlyList<(string File, string Text)> All(CommandShape root) =>
     [
         ("mbr.1", Root(root)),
@@ -42,17 +42,17 @@ internal static class ManPages
         var page = Begin("mbr", root.Description);
         page.Section("SYNOPSIS").Synopsis("mbr", ["[COMMAND]", "[OPTIONS]"]);
         page.Section("DESCRIPTION")
-            .Text("mbr asks the daemon of this machine, membershipd(8), and shows the answer: as text for people, or with --json as JSON for programs. " +
-                "Without a command it is mbr status. Options stand behind the command.");
+            .Text("mbr queries the local daemon, membershipd(8), and prints the response as text, or as JSON with --json. " +
+                "Without a command it runs mbr status. Options must follow the command.");
         page.Section("COMMANDS");
         foreach (var command in root.All().Where(static command => command is { Runs: true, Path.Length: > 0 }))
             page.Term($"mbr {command.Path}", Arguments(command), command.Description);
-        page.Section("OPTIONS OF COMMANDS THAT ASK A DAEMON");
+        page.Section("DAEMON CONNECTION OPTIONS");
         foreach (var option in root.Options.Where(static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
             Add(page, option);
         AddExitCodes(page);
-        page.Section("ERRORS").Text("An error is one sentence with a code, then its cause and what to do, on standard error; mbr explain CODE tells more. " +
-            "With --json it is one object with the same fields.");
+        page.Section("ERRORS").Text("Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
+            "With --json, an error is one object with the same fields.");
         AddTerms(page, "ENVIRONMENT", Environment);
         AddTerms(page, "FILES", Files);
         return SeeAlso(page, [.. root.Commands.Select(static command => $"mbr-{command.Name}(1)"), "membershipd(8)"]);
@@ -79,11 +79,11 @@ internal static class ManPages
         return SeeAlso(page, ["mbr(1)", "membershipd(8)"]);
     }
 
-    /// <summary>Begins a page with its name line.</summary>
+    /// <summary>Starts a manual page with its title and NAME section.</summary>
     public static Roff Begin(string name, string description, int section = 1) =>
         new Roff(name, section, VersionCommand.Current, Manual).Section("NAME").Text($"{name} - {CompletionWords.FirstSentence(description)}");
 
-    /// <summary>Adds a section of terms.</summary>
+    /// <summary>Adds a section that lists terms and their descriptions.</summary>
     public static void AddTerms(Roff page, string title, IEnumerable<(string Name, string Meaning)> terms)
     {
         page.Section(title);
@@ -91,7 +91,7 @@ internal static class ManPages
             page.Term(name, "", meaning);
     }
 
-    /// <summary>Ends a page with its references.</summary>
+    /// <summary>Adds the SEE ALSO section and returns the finished page.</summary>
     public static string SeeAlso(Roff page, IEnumerable<string> pages) => page.Section("SEE ALSO").Text(string.Join(", ", pages)).ToString();
 
     private static void AddExitCodes(Roff page) =>

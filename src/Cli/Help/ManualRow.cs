@@ -3,22 +3,22 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Help;
 
-/// <summary>A row of a table of the manual, which lies in <c>mbr</c>: what the manual says of an event or a problem, <c>mbr explain</c> says in the same words.</summary>
-/// <param name="Names">Event numbers, or the kind of a problem.</param>
-/// <param name="Level">How grave it is.</param>
-/// <param name="Meaning">What happened, or what is wrong.</param>
-/// <param name="Fix">What to do; empty: nothing.</param>
+/// <summary>One table row from the operator documentation embedded in <c>mbr</c>. It lets <c>mbr explain</c> describe log events and problems exactly as the documentation does.</summary>
+/// <param name="Names">The log event numbers or the problem kind that the row describes.</param>
+/// <param name="Level">The severity of the event or problem.</param>
+/// <param name="Meaning">The description of the event or problem.</param>
+/// <param name="Fix">The suggested fix, or empty if no action is needed.</param>
 internal sealed partial record ManualRow(IReadOnlyList<string> Names, string Level, string Meaning, string Fix)
 {
     private const int Cells = 4;
 
-    /// <summary>Events of the daemon's log, by their numbers.</summary>
+    /// <summary>The daemon's log events, identified by number.</summary>
     public static IReadOnlyList<ManualRow> Events { get; } = Read("logs.md");
 
-    /// <summary>Problems of the cluster, by their kinds.</summary>
+    /// <summary>The cluster problems, identified by kind.</summary>
     public static IReadOnlyList<ManualRow> Problems { get; } = Read("problems.md");
 
-    /// <summary>The rows of the tables with four columns, names in the first one.</summary>
+    /// <summary>Parses the rows of all four-column Markdown tables whose first column holds event numbers or problem kinds.</summary>
     public static IReadOnlyList<ManualRow> Parse(string markdown)
     {
         var rows = new List<ManualRow>();
@@ -38,7 +38,7 @@ internal sealed partial record ManualRow(IReadOnlyList<string> Names, string Lev
         return Parse(text.ReadToEnd());
     }
 
-    // Without anchors and code marks; a link names the page it leads to.
+    // Strips HTML anchors and backticks, and replaces each link with its text and the path of its target.
     private static string Plain(string cell) => Link().Replace(Mark().Replace(cell, ""), "$1 (docs/operating/$2)").Replace("\\|", "|", StringComparison.Ordinal).Trim();
 
     [GeneratedRegex(@"(?<!\\)\|")]
@@ -50,7 +50,7 @@ internal sealed partial record ManualRow(IReadOnlyList<string> Names, string Lev
     [GeneratedRegex(@"\[([^\]]*)\]\(([^)]*)\)")]
     private static partial Regex Link();
 
-    // An event has a number, a kind of problem words with dashes; headings of other tables are neither.
+    // Matches a four-digit event number or a kebab-case problem kind, but not the headings of other tables.
     [GeneratedRegex("^([0-9]{4}|[a-z]+(-[a-z]+)*)$")]
     private static partial Regex Name();
 }

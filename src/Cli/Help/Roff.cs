@@ -3,32 +3,32 @@ using System.Text;
 
 namespace Membership.Cli.Help;
 
-/// <summary>Writes one manual page in the man macros of roff (man(7)); text is escaped here and only here.</summary>
+/// <summary>Builds one manual page with the roff man macros (man(7)). All roff escaping happens in this class.</summary>
 internal sealed class Roff
 {
     private readonly StringBuilder _text = new();
 
-    /// <summary>Begins the page.</summary>
+    /// <summary>Starts the page with its title line.</summary>
     public Roff(string title, int section, string version, string manual) =>
         _text.Append(CultureInfo.InvariantCulture, $".TH {Quoted(title.ToUpperInvariant())} {section} \"\" {Quoted($"Membership {version}")} {Quoted(manual)}\n.nh\n");
 
-    /// <summary>A section heading.</summary>
+    /// <summary>Adds a section heading.</summary>
     public Roff Section(string title) => Line($".SH {Quoted(title)}");
 
-    /// <summary>A heading below a section.</summary>
+    /// <summary>Adds a subsection heading.</summary>
     public Roff Subsection(string title) => Line($".SS {Quoted(title)}");
 
-    /// <summary>Ordinary text in a paragraph of its own.</summary>
+    /// <summary>Adds text as a new paragraph.</summary>
     public Roff Paragraph(string text) => Line(".PP").Line(Escaped(text));
 
-    /// <summary>Text behind a heading.</summary>
+    /// <summary>Adds text without starting a new paragraph, for use directly after a heading.</summary>
     public Roff Text(string text) => Line(Escaped(text));
 
-    /// <summary>A term in bold, an optional value in italics, and its explanation indented below.</summary>
+    /// <summary>Adds a term in bold, an optional value in italics, and an indented explanation below them.</summary>
     public Roff Term(string term, string value, string explanation) =>
         Line(".TP").Line(value.Length == 0 ? $"\\fB{Inline(term)}\\fR" : $"\\fB{Inline(term)}\\fR \\fI{Inline(value)}\\fR").Line(Escaped(explanation));
 
-    /// <summary>One line of a synopsis: the command in bold, then what follows.</summary>
+    /// <summary>Adds one synopsis line: the command in bold, followed by its options and arguments.</summary>
     public Roff Synopsis(string command, IEnumerable<string> rest)
     {
         Line(".HP 4");
@@ -36,7 +36,7 @@ internal sealed class Roff
         return Line($"\\fB{Inline(command)}\\fR {string.Join(' ', parts)}".TrimEnd());
     }
 
-    /// <summary>The page.</summary>
+    /// <summary>Returns the roff source of the page.</summary>
     public override string ToString() => _text.ToString();
 
     private Roff Line(string line)
@@ -47,11 +47,11 @@ internal sealed class Roff
 
     private static string Quoted(string text) => $"\"{Inline(text).Replace("\"", "\\(dq", StringComparison.Ordinal)}\"";
 
-    // A line that begins with a point would be taken for a request.
+    // roff treats a line that starts with a period as a request, so such a line needs a zero-width prefix.
     private static string Escaped(string text)
     {
         var line = Inline(text);
-        return line.StartsWith('.') ? $"\\&{line}" : line; // Inline leaves no apostrophe
+        return line.StartsWith('.') ? $"\\&{line}" : line; // Apostrophes, the other control character, are already escaped.
     }
 
     private static string Inline(string text)

@@ -2,18 +2,18 @@ using Membership.V1;
 
 namespace Membership.Cli.Problems;
 
-/// <summary>During an upgrade some daemons are older than the list of problems: what they say of themselves, as such a list. Nothing is guessed.</summary>
+/// <summary>Derives a problem list from the status of an older daemon that does not provide one, as during a rolling upgrade. Uses only facts that the daemon reports.</summary>
 internal static class OlderAnswer
 {
-    /// <summary>What the daemon says is wrong, the gravest first.</summary>
+    /// <summary>Returns the problems evident from the status, most severe first.</summary>
     public static IEnumerable<Problem> Problems(GetStatusResponse status)
     {
         if (!status.Quorate)
-            yield return Of("no-quorum", status.Cluster, ProblemLevel.Critical, $"This side may not act: {status.QuorumReason}", "mbr quorum status");
+            yield return Of("no-quorum", status.Cluster, ProblemLevel.Critical, $"This partition has no quorum: {status.QuorumReason}", "mbr quorum status");
         if (status.WitnessTrouble.Length > 0)
             yield return Of("witness", status.NodeName, ProblemLevel.Warning, status.WitnessTrouble, "mbr quorum status");
         foreach (var node in status.Nodes.Where(static node => node.State != NodeState.Member))
-            yield return Of("node-lost", node.Name, ProblemLevel.Warning, $"{node.Name} is {(node.State == NodeState.HeldOut ? "kept out" : "unreachable")}{(node.Absence.Length > 0 ? $" ({node.Absence})" : "")}", "mbr link matrix", node.SinceMs);
+            yield return Of("node-lost", node.Name, ProblemLevel.Warning, $"{node.Name} is {(node.State == NodeState.HeldOut ? "held out of the cluster" : "unreachable")}{(node.Absence.Length > 0 ? $" ({node.Absence})" : "")}", "mbr link matrix", node.SinceMs);
         foreach (var (node, link) in status.Nodes.Where(static node => node.State == NodeState.Member).SelectMany(static node => node.Links.Select(link => (node, link))).Where(static each => each.link.State != LinkState.Up))
             yield return Of("link-down", $"{link.Name}:{status.NodeName}-{node.Name}", ProblemLevel.Warning, $"Link {link.Name} between {status.NodeName} and {node.Name} is {(link.State == LinkState.Down ? "down" : "one-way")}", "mbr link matrix");
         if (status.ConfigurationWaits.Length > 0)

@@ -2,32 +2,32 @@ using Membership.V1;
 
 namespace Membership.Cli.Problems;
 
-/// <summary>All that a daemon says is wrong. Whoever shows or checks it reads it here, and judges nothing.</summary>
+/// <summary>The problems that a daemon reports. All screens and checks read them from here instead of diagnosing the cluster themselves.</summary>
 internal sealed class ProblemList
 {
     private ProblemList(IReadOnlyList<Problem> all) => All = all;
 
-    /// <summary>The gravest first, hidden ones last.</summary>
+    /// <summary>All problems, most severe first and hidden ones last.</summary>
     public IReadOnlyList<Problem> All { get; }
 
-    /// <summary>Those that count.</summary>
+    /// <summary>The problems that are not hidden.</summary>
     public IEnumerable<Problem> Felt => All.Where(static problem => problem.HiddenMs == 0);
 
-    /// <summary>Those that an operator has hidden for a while.</summary>
+    /// <summary>The problems that an operator has hidden temporarily.</summary>
     public IEnumerable<Problem> Hidden => All.Where(static problem => problem.HiddenMs > 0);
 
-    /// <summary>What kind of thing it is: the beginning of its id.</summary>
+    /// <summary>Returns the kind of a problem, which is the part of its ID before the first colon.</summary>
     public static string KindOf(Problem problem) => problem.Id.Split(':')[0];
 
-    /// <summary>Reads the list out of a status.</summary>
+    /// <summary>Extracts the problem list from a status response.</summary>
     public static ProblemList Of(GetStatusResponse status) => new(IsOlder(status) ? [.. OlderAnswer.Problems(status)] : status.Problems);
 
-    /// <summary>Those about one service; a node or the cluster may have the same name.</summary>
+    /// <summary>Returns the problems of one resource. It also filters by kind, because a node or the cluster may have the same name.</summary>
     public ProblemList AboutService(string name) => new([.. All.Where(problem => problem.About == name && KindOf(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself"))]);
 
-    /// <summary>Without those of one kind.</summary>
+    /// <summary>Returns the list without the problems of the given kind.</summary>
     public ProblemList Without(string kind) => new([.. All.Where(problem => KindOf(problem) != kind)]);
 
-    // One that has the list always says what the next failure would take away, or what is wrong.
+    // A daemon that supports the problem list always reports either a problem or the impact of the next failure.
     private static bool IsOlder(GetStatusResponse status) => status.Problems.Count == 0 && status.NextFailure.Length == 0;
 }

@@ -4,18 +4,18 @@ using Membership.V1;
 
 namespace Membership.Cli.Problems;
 
-/// <summary>Problems as people read them, and as JSON fields.</summary>
-/// <param name="now">The time of day here, for when a hidden problem counts again.</param>
+/// <summary>Formats problems as text or JSON.</summary>
+/// <param name="now">The current local time, used to show when a hidden problem reappears.</param>
 internal sealed class ProblemText(DateTimeOffset now)
 {
-    /// <summary>A screen of status has so many, and counts the rest: the table of nodes stays in sight.</summary>
+    /// <summary>The maximum number of problems on the status screen. The rest are only counted, so that the node table stays visible.</summary>
     public const int ShownMax = 6;
 
-    /// <summary>Those that count with what to do about each; one dim line for those that are hidden.</summary>
-    /// <param name="screen">Where to add them.</param>
-    /// <param name="problems">The list.</param>
-    /// <param name="max">The rest is counted.</param>
-    /// <param name="hasIds">With the id of each, for commands that take one.</param>
+    /// <summary>Adds each visible problem and its suggested fix to a screen, followed by one dimmed line for all hidden problems.</summary>
+    /// <param name="screen">The screen to append to.</param>
+    /// <param name="problems">The problems to show.</param>
+    /// <param name="max">The maximum number of problems to show. The rest are only counted.</param>
+    /// <param name="hasIds">Whether to show each problem's ID, which other commands take as an argument.</param>
     public void AddTo(Screen screen, ProblemList problems, int max = int.MaxValue, bool hasIds = false)
     {
         var felt = problems.Felt.ToList();
@@ -25,17 +25,17 @@ internal sealed class ProblemText(DateTimeOffset now)
         if (hidden.Count > 0) screen.Line(new Span($"   hidden: {string.Join(", ", hidden)}", Tone.Dim));
     }
 
-    /// <summary>When a hidden problem counts again: <c>14:05</c>, with the day when it is not today.</summary>
+    /// <summary>Formats the time at which a hidden problem reappears, such as <c>14:05</c>. Includes the date unless it is today.</summary>
     public string Until(Problem problem)
     {
         var until = now + TimeSpan.FromMilliseconds(problem.HiddenMs);
         return until.ToString(until.Date == now.Date ? "HH:mm" : "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>What to type and where: <c>on n1: systemctl start membershipd</c>. Empty: nothing.</summary>
+    /// <summary>Formats the suggested command and the node to run it on, such as <c>on n1: systemctl start membershipd</c>. Returns an empty string if there is none.</summary>
     public static string Typed(Problem problem) => problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
 
-    /// <summary>The fields of one, inside an open object.</summary>
+    /// <summary>Writes the fields of a problem into the current JSON object.</summary>
     public static void WriteFields(Utf8JsonWriter json, Problem problem)
     {
         json.WriteString("id", problem.Id);
@@ -65,7 +65,7 @@ internal sealed class ProblemText(DateTimeOffset now)
         screen.Line(line);
 
         var (next, typed) = (problem.Next.TrimEnd('.'), Typed(problem));
-        if (problem.Level == ProblemLevel.Note && typed.Length == 0 && !hasIds) return;   // the list has it: a screen is short
+        if (problem.Level == ProblemLevel.Note && typed.Length == 0 && !hasIds) return;   // Keep the status short; mbr problem list shows the advice.
         if (next.Length + typed.Length > 0)
             screen.Line(new Span($"   {symbols.Corner} next: {next}"), new Span(next.Length > 0 && typed.Length > 0 ? $" {symbols.Separator} " : ""), new Span(typed, isWhole: true));
     }

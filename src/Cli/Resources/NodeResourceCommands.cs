@@ -5,27 +5,27 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary><c>mbr node standby</c>, <c>online</c> and <c>confirm-down</c>: what an operator says about a node, for the resources it runs or ran.</summary>
+/// <summary><c>mbr node standby</c>, <c>online</c> and <c>confirm-down</c>: operator commands on a node that affect resource placement.</summary>
 internal static class NodeResourceCommands
 {
     /// <summary>Builds <c>node standby</c>.</summary>
     public static Command Standby(CliHost host) => Change(
-        host, "standby", "Move all resources away from a node, and let none run there until it is online again. It stays a member and votes.",
+        host, "standby", "Move all resources off a node and keep them off until the node is set online again. The node remains a voting member.",
         static (resources, node, token) => resources.SetStandbyAsync(node, true, token), "is in standby");
 
     /// <summary>Builds <c>node online</c>.</summary>
     public static Command Online(CliHost host) => Change(
-        host, "online", "Let resources run on a node again after a standby.",
+        host, "online", "Take a node out of standby, so that it can run resources again.",
         static (resources, node, token) => resources.SetStandbyAsync(node, false, token), "is online");
 
     /// <summary>Builds <c>node confirm-down</c>.</summary>
     public static Command ConfirmDown(CliHost host) => Change(
-        host, "confirm-down", "Vouch that a missing node runs nothing, so that exclusive resources may start elsewhere. Only when its machine has had no power, or was started anew, since the time that `mbr why` names for the resource: a stopped daemon or a paused machine is not enough. If something still runs there, it runs twice.",
-        static (resources, node, token) => resources.ConfirmDownAsync(node, token), "counts as down");
+        host, "confirm-down", "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
+        static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
 
     private static Command Change(CliHost host, string verb, string description, Func<ResourceClient, uint, CancellationToken, Task<ResourceTable>> change, string effect)
     {
-        var name = new Argument<string>("NODE") { Description = "Name or id." };
+        var name = new Argument<string>("NODE") { Description = "Node name or ID." };
         var wait = ResourceWait.Option();
         return new Command(verb, description) { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -44,13 +44,13 @@ internal static class NodeResourceCommands
                     ResourceText.WriteFields(json, changed);
                     json.WriteObjects("resources", moved, resource => text.WriteFields(json, resource));
                 },
-                string.Join("; ", moved.Select(resource => $"{resource.Name} is {text.Phrase(resource)}").Prepend($"{changed.Name} {effect}{Vouched(changed)}{(changed.StaysOff ? "; leave it off until it can reach the others: by the settings that it knows it would act alone" : "")}")));
+                string.Join("; ", moved.Select(resource => $"{resource.Name} is {text.Phrase(resource)}").Prepend($"{changed.Name} {effect}{Vouched(changed)}{(changed.StaysOff ? "; keep it powered off until it can reach the other nodes, because with its last known settings it would have quorum alone" : "")}")));
             return ExitCode.Ok;
         });
     }
 
-    /// <summary>What the operator has said by it. Where nothing waited for the node there is nothing to vouch for.</summary>
+    /// <summary>Spells out what the operator asserted with <c>confirm-down</c>. Returns an empty string if no resource was waiting for the node.</summary>
     private static string Vouched(ResourceNode node) => node.MissingSinceUnixMs == 0
         ? ""
-        : string.Create(CultureInfo.InvariantCulture, $": you vouch that its machine has had no power, or was started anew, since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
+        : string.Create(CultureInfo.InvariantCulture, $": you confirm that its host has been powered off or rebooted since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
 }

@@ -4,12 +4,12 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary><c>mbr resource</c>: what the cluster runs on exactly one node, and what an operator says about it.</summary>
+/// <summary><c>mbr resource</c>: shows and controls resources, the services and virtual IPs that the cluster runs on exactly one node.</summary>
 internal static class ResourceCommands
 {
     /// <summary>Builds <c>resource list</c>.</summary>
     public static Command List(CliHost host) =>
-        new Command("list", "List all resources with state, owner, what an operator said about them, and failures.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("list", "List all resources with their state, owner, operator overrides and failures.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
@@ -33,7 +33,7 @@ internal static class ResourceCommands
     public static Command Show(CliHost host)
     {
         var name = Name();
-        return new Command("show", "Show one resource: where it is, why, and on which nodes it failed.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return new Command("show", "Show where a resource runs, why, and on which nodes it has failed.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
@@ -47,7 +47,7 @@ internal static class ResourceCommands
     /// <summary>Builds <c>resource move</c>.</summary>
     public static Command Move(CliHost host)
     {
-        var node = new Argument<string?>("NODE") { Description = "Name or id of the node it prefers from now on (default: the best one by the configuration; forgets earlier moves).", Arity = ArgumentArity.ZeroOrOne };
+        var node = new Argument<string?>("NODE") { Description = "Name or ID of the resource's new preferred node (default: discard earlier moves and use the best node according to the configuration).", Arity = ArgumentArity.ZeroOrOne };
         return Change(
             host, "move", "Move a resource to a node, and wait until it runs there.", [node],
             async (resources, table, name, parse, token) =>
@@ -59,19 +59,19 @@ internal static class ResourceCommands
 
     /// <summary>Builds <c>resource start</c>.</summary>
     public static Command Start(CliHost host) => Change(
-        host, "start", "Let a resource run again after a stop, and wait until it does.", [],
+        host, "start", "Start a stopped resource, and wait until it is running.", [],
         async (resources, _, name, _, token) => (await resources.StartAsync(name, token), ResourceGoal.Running));
 
     /// <summary>Builds <c>resource stop</c>.</summary>
     public static Command Stop(CliHost host) => Change(
-        host, "stop", "Stop a resource, and wait until it has stopped. It runs nowhere until it is started.", [],
+        host, "stop", "Stop a resource, and wait until it has stopped. It stays stopped until you start it.", [],
         async (resources, _, name, _, token) => (await resources.StopAsync(name, token), ResourceGoal.Stopped));
 
     /// <summary>Builds <c>resource hold</c>.</summary>
     public static Command Hold(CliHost host)
     {
         var name = Name();
-        return new Command("hold", "Have the cluster leave a resource as it is, running or not, until it is released: for work on it by hand.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return new Command("hold", "Stop managing a resource until it is released (maintenance mode). The cluster leaves it running or stopped as it is.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
@@ -85,15 +85,15 @@ internal static class ResourceCommands
 
     /// <summary>Builds <c>resource release</c>.</summary>
     public static Command Release(CliHost host) => Change(
-        host, "release", "Have the cluster decide about a resource again after a hold.", [],
+        host, "release", "Resume managing a resource after a hold.", [],
         async (resources, _, name, _, token) => (await resources.ReleaseAsync(name, token), ResourceGoal.AsDecided));
 
     /// <summary>Builds <c>resource clear</c>.</summary>
     public static Command Clear(CliHost host)
     {
-        var node = new Option<string?>("--node") { Description = "Only the failures on this node (name or id; default: on all).", HelpName = "NODE" };
+        var node = new Option<string?>("--node") { Description = "Clear only the failures on this node (name or ID; default: all nodes).", HelpName = "NODE" };
         return Change(
-            host, "clear", "Forget the failures of a resource, so that it is tried again, and wait until it is where it should be.", [node],
+            host, "clear", "Clear a resource's failures so that the cluster retries it, and wait until it reaches its target state.", [node],
             async (resources, table, name, parse, token) =>
             {
                 var where = parse.GetValue(node) is { } asked ? ResourceReader.FindNode(table, asked).Node : 0;
@@ -101,9 +101,9 @@ internal static class ResourceCommands
             });
     }
 
-    private static Argument<string> Name() => new("RESOURCE") { Description = "Its name, as in the configuration." };
+    private static Argument<string> Name() => new("RESOURCE") { Description = "The resource name in the configuration." };
 
-    // A command that changes something about one resource and waits for the effect. The change returns what the daemon said, and where the operator wants the resource.
+    // Builds a command that changes one resource and waits for the result. The callback returns the daemon's response and the target state.
     private static Command Change(
         CliHost host, string verb, string description, IReadOnlyList<Symbol> more,
         Func<ResourceClient, ResourceTable, string, ParseResult, CancellationToken, Task<(ActOnResourceResponse Change, ResourceGoal Goal)>> change)

@@ -3,20 +3,20 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Where a command wants a resource to be when it ends.</summary>
-/// <param name="IsReached">Whether it is there.</param>
-/// <param name="Node">The only node that will do; 0: any.</param>
+/// <summary>The target state that a command waits for a resource to reach.</summary>
+/// <param name="IsReached">Tests whether a resource is in the target state.</param>
+/// <param name="Node">The ID of the required node, or 0 if any node is acceptable.</param>
 internal sealed record ResourceGoal(Func<ResourceStatus, bool> IsReached, uint Node = 0)
 {
-    /// <summary>On whichever node the cluster chose, or stopped where nobody wants it.</summary>
+    /// <summary>The resource is running on the node that the cluster chose, or is stopped if it should not run.</summary>
     public static ResourceGoal AsDecided { get; } = new(Settling.HasArrived);
 
-    /// <summary>Running, wherever.</summary>
+    /// <summary>The resource is running on any node.</summary>
     public static ResourceGoal Running { get; } = new(static resource => resource.State is ResourceState.Running);
 
-    /// <summary>Running nowhere.</summary>
+    /// <summary>The resource is stopped on all nodes.</summary>
     public static ResourceGoal Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
 
-    /// <summary>Running on one node.</summary>
+    /// <summary>Creates the goal that the resource is running on the given node.</summary>
     public static ResourceGoal On(uint node) => new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
 }

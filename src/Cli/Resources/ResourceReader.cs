@@ -4,10 +4,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Reads the resources of a daemon and finds in them what the command line names.</summary>
+/// <summary>Reads the resource table from a daemon and looks up resources and nodes named on the command line.</summary>
 internal static class ResourceReader
 {
-    /// <summary>Reads them within the time limit; an older daemon is an error that says what to upgrade.</summary>
+    /// <summary>Reads the resource table within the command's timeout. If the daemon is too old, the error names the node to upgrade.</summary>
     public static async Task<ResourceTable> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
@@ -21,7 +21,7 @@ internal static class ResourceReader
         }
     }
 
-    /// <summary>Reads them where a daemon without them has none, for screens that show more.</summary>
+    /// <summary>Reads the resource table, or returns an empty one if the daemon does not support resources. For screens that also show other information.</summary>
     public static async Task<ResourceTable> ReadOrNoneAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
@@ -34,12 +34,12 @@ internal static class ResourceReader
         }
     }
 
-    /// <summary>The resource of a name.</summary>
+    /// <summary>Finds a resource by name. Throws MB1016 if there is no such resource.</summary>
     public static ResourceStatus Find(ResourceTable table, string name) =>
         table.Resources.FirstOrDefault(resource => resource.Name == name)
         ?? throw new CliException(ErrorCatalogue.NoSuchResource, ("resource", name), ("names", Names(table.Resources.Select(static resource => resource.Name))));
 
-    /// <summary>The node of a name or number.</summary>
+    /// <summary>Finds a node by name or ID. Throws MB1013 if there is no such node.</summary>
     public static ResourceNode FindNode(ResourceTable table, string asked) =>
         table.Nodes.FirstOrDefault(node => node.Name == asked)
         ?? table.Nodes.FirstOrDefault(node => node.Node.ToString(CultureInfo.InvariantCulture) == asked)

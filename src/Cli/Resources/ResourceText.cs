@@ -4,25 +4,25 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Resources as sentences, tables or JSON fields; nodes by their names.</summary>
+/// <summary>Formats resources as sentences, tables or JSON, showing nodes by name.</summary>
 internal sealed class ResourceText(ResourceTable table)
 {
-    /// <summary>Sentences are cut here and the rest counted, so that one lost node does not fill the screen.</summary>
+    /// <summary>The maximum number of down resources described individually. The rest are only counted, so that one lost node does not fill the screen.</summary>
     public const int SentencesMax = 6;
 
-    /// <summary>The name of a node; null for 0, which is none.</summary>
+    /// <summary>Returns the name of a node, or null for ID 0 (no node).</summary>
     public string? NameOf(uint node) => node == 0 ? null : table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"#{node}";
 
-    /// <summary><c>running on n1</c>, <c>stopped</c></summary>
+    /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
     public string Phrase(ResourceStatus resource) => NameOf(resource.Owner) is { } owner ? $"{Words.Of(resource.State)} on {owner}" : Words.Of(resource.State);
 
-    /// <summary><c>web is blocked: n3 is lost and may still run it</c></summary>
+    /// <summary>Describes a resource's state and its reason, such as <c>web is blocked: n3 is lost and may still run it</c>.</summary>
     public string Sentence(ResourceStatus resource) =>
         $"{resource.Name} is {Phrase(resource)}{(resource.Reason.Length > 0 ? $": {resource.Reason.TrimEnd('.')}" : "")}";
 
-    /// <summary>The table of <c>mbr status</c>. Nothing where there are no resources and none are about to come.</summary>
-    /// <param name="screen">Where to add it.</param>
-    /// <param name="hasSentences">With what is wrong below it: no list of problems says so.</param>
+    /// <summary>Adds the resource table of <c>mbr status</c> to a screen. Adds nothing if no resources are configured or pending.</summary>
+    /// <param name="screen">The screen to append to.</param>
+    /// <param name="hasSentences">Whether to describe resource problems below the table, because no problem list shows them.</param>
     public void AddShort(Screen screen, bool hasSentences)
     {
         if (table.Resources.Count == 0 && !(hasSentences && table.Nodes.Any(static node => node.SectionDiffers)))
@@ -38,7 +38,7 @@ internal sealed class ResourceText(ResourceTable table)
         if (hasSentences) AddSentences(screen);
     }
 
-    /// <summary>All there is to a list of resources.</summary>
+    /// <summary>Draws the full resource table for <c>mbr resource list</c>.</summary>
     public Screen Draw(Terminal terminal)
     {
         var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER", "OPERATOR", "FAILURES");
@@ -46,14 +46,14 @@ internal sealed class ResourceText(ResourceTable table)
             rows.Row([.. ShortRow(resource), new Span(Said(resource) is [_, ..] said ? string.Join(", ", said) : "-"), Failures(resource)]);
         var screen = rows.ToScreen(terminal);
         if (table.Resources.Count == 0)
-            screen.Line(new Span($" {Symbols.Of(terminal).Bar} there are no resources: the configuration in force has no section `resources:`"));
+            screen.Line(new Span($" {Symbols.Of(terminal).Bar} no resources: the active configuration has no `resources:` section"));
         else if (!table.Quorate)
-            screen.Line(new Span($" {Symbols.Of(terminal).Bar} this side has no quorum and decides nothing: this is the last it knew.", Tone.Warning));
+            screen.Line(new Span($" {Symbols.Of(terminal).Bar} this partition has no quorum; showing the last known state.", Tone.Warning));
         AddSentences(screen);
         return screen;
     }
 
-    /// <summary>One resource with all that is known of it.</summary>
+    /// <summary>Draws all details of one resource for <c>mbr resource show</c>.</summary>
     public Screen Draw(ResourceStatus resource, Terminal terminal)
     {
         var bar = Symbols.Of(terminal).Bar;
@@ -66,12 +66,12 @@ internal sealed class ResourceText(ResourceTable table)
         foreach (var said in Said(resource))
             screen.Line(new Span($" {bar} {said} by an operator."));
         foreach (var failure in resource.Failures)
-            screen.Line(new Span($" {bar} {Times(failure)} on {NameOf(failure.Node)}, the last time: {failure.Reason.TrimEnd('.')}.", Tone.Warning));
-        screen.Line(new Span($" {bar} hold {Number(resource.Hold)}", Tone.Dim));
+            screen.Line(new Span($" {bar} {Times(failure)} on {NameOf(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.", Tone.Warning));
+        screen.Line(new Span($" {bar} hold {Number(resource.Hold)} (fencing token)", Tone.Dim));
         return screen;
     }
 
-    /// <summary>Why a resource is where it is.</summary>
+    /// <summary>Draws the explanation of a resource's placement for <c>mbr why</c>.</summary>
     public Screen Draw(ExplainResourceResponse why, Terminal terminal)
     {
         var symbols = Symbols.Of(terminal);
@@ -80,7 +80,7 @@ internal sealed class ResourceText(ResourceTable table)
         screen.Line(new Span($" {symbols.Bar} {why.Decision.TrimEnd('.')}."));
         screen.Line();
         var names = why.Nodes.Select(static node => new Span(node.Name).Width).DefaultIfEmpty().Max();
-        foreach (var node in why.Nodes) // no table: its last column would be dropped on a narrow terminal, and it is the answer
+        foreach (var node in why.Nodes) // Not a Table: a narrow terminal would drop the last column, which holds the reason.
         {
             var (word, tone) = node.Chosen ? ("chosen", Tone.Good) : node.Possible ? ("possible", Tone.Normal) : ("not possible", Tone.Warning);
             var name = new Span(node.Name);
@@ -89,23 +89,23 @@ internal sealed class ResourceText(ResourceTable table)
         if (why.Changes.Count == 0)
             return screen;
         screen.Line();
-        screen.Line(new Span(" what would change it:"));
+        screen.Line(new Span(" what would change this placement:"));
         foreach (var change in why.Changes)
             screen.Line(new Span($" {symbols.Bar} {change}"));
         return screen;
     }
 
-    /// <summary>The fields that <c>mbr status --json</c> has of a resource, inside an open object.</summary>
+    /// <summary>Writes the resource fields used by <c>mbr status --json</c> into the current JSON object.</summary>
     public void WriteShort(Utf8JsonWriter json, ResourceStatus resource)
     {
         json.WriteString("name", resource.Name);
         json.WriteString("type", resource.Type);
         json.WriteString("state", Words.Of(resource.State));
-        json.WriteString("owner", NameOf(resource.Owner)); // null: none
+        json.WriteString("owner", NameOf(resource.Owner)); // Null if the resource has no owner.
         json.WriteString("reason", resource.Reason);
     }
 
-    /// <summary>All fields of a resource, inside an open object.</summary>
+    /// <summary>Writes all fields of a resource into the current JSON object.</summary>
     public void WriteFields(Utf8JsonWriter json, ResourceStatus resource)
     {
         WriteShort(json, resource);
@@ -123,7 +123,7 @@ internal sealed class ResourceText(ResourceTable table)
         });
     }
 
-    /// <summary>The fields of a node, inside an open object.</summary>
+    /// <summary>Writes the fields of a node into the current JSON object.</summary>
     public static void WriteFields(Utf8JsonWriter json, ResourceNode node)
     {
         json.WriteNumber("id", node.Node);
@@ -136,14 +136,14 @@ internal sealed class ResourceText(ResourceTable table)
         if (node.MissingSinceUnixMs > 0) json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
     }
 
-    /// <summary>The names of nodes on which something is amiss, inside an open object of <c>mbr status --json</c>.</summary>
+    /// <summary>Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.</summary>
     public void WriteNodes(Utf8JsonWriter json)
     {
         json.WriteArray("section_differs", table.Nodes.Where(static node => node.SectionDiffers), node => json.WriteStringValue(node.Name));
         json.WriteArray("keeper_missing", table.Nodes.Where(static node => node.KeeperMissing), node => json.WriteStringValue(node.Name));
     }
 
-    /// <summary>Whether it should run and does not, and does not get there by itself soon: also one whose keeper is gone while it stops.</summary>
+    /// <summary>Returns whether a resource should be running but is not, and will not recover soon by itself. This includes a resource whose keeper disappeared during a stop.</summary>
     public static bool IsDown(ResourceStatus resource) => resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
 
     private static string Number(ulong number) => number.ToString(CultureInfo.InvariantCulture);
@@ -184,7 +184,7 @@ internal sealed class ResourceText(ResourceTable table)
         ? new Span("-")
         : new Span(string.Join(", ", resource.Failures.Select(failure => $"{NameOf(failure.Node)}: {Number(failure.Count)}")), Tone.Warning);
 
-    // What does not run though it should, and nodes that run nothing or something else: because somebody said so, or because a step is missing.
+    // Describes resources that are down, nodes in standby, and nodes with a different resources section or no keeper.
     private void AddSentences(Screen screen)
     {
         var symbols = Symbols.Of(screen.Terminal);
@@ -193,14 +193,14 @@ internal sealed class ResourceText(ResourceTable table)
         foreach (var resource in down.Take(SentencesMax))
             screen.Line(new Span($" {symbols.Bar} {Sentence(resource)}."));
         if (down.Count > SentencesMax)
-            screen.Line(new Span($" {symbols.Bar} {down.Count - SentencesMax} more do not run."));
+            screen.Line(new Span($" {symbols.Bar} {down.Count - SentencesMax} more are not running."));
         foreach (var node in standby)
             screen.Line(new Span($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
         var isInForceNowhere = table.Nodes.Count(static node => node.SectionDiffers) > 1 && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
         AddNodes(screen, static node => node.SectionDiffers, (names, has, _) =>
-            $"{names} {has} {(isInForceNowhere ? "different `resources:` sections" : "not the `resources:` section in force")}. One takes effect when all members have it: copy the right file to each node, then once: mbr config reload");
-        AddNodes(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, there) =>   // without the section there may be no keeper to expect yet
-            $"{names} {has} no keeper that answers, and can start no resource. On {there}: systemctl start membership-keeper");
+            $"{names} {has} {(isInForceNowhere ? "different `resources:` sections" : "a `resources:` section that differs from the active one")}. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload");
+        AddNodes(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, there) =>   // A node without the section may not need a keeper yet.
+            $"{names} {has} no responding keeper and cannot start resources. On {there}: systemctl start membership-keeper");
         var next = down.Take(1).Select(static resource => $"mbr why {resource.Name}").Concat(standby.Take(1).Select(static node => $"mbr node online {node.Name}")).ToList();
         if (next.Count > 0)
             screen.Line(new Span($" {symbols.Corner} next: {string.Join($" {symbols.Separator} ", next)}"));
@@ -211,7 +211,7 @@ internal sealed class ResourceText(ResourceTable table)
         List<string> names = [.. table.Nodes.Where(isAmiss).Select(static node => node.Name)];
         if (names.Count == 0)
             return;
-        var text = names.Count == 1 ? sentence(names[0], "has", "that machine") : sentence(NameList.Of(names), "have", "those machines");
+        var text = names.Count == 1 ? sentence(names[0], "has", "that node") : sentence(NameList.Of(names), "have", "those nodes");
         screen.Line(new Span($" {Symbols.Of(screen.Terminal).Bar} {text}", Tone.Warning));
     }
 }

@@ -4,40 +4,40 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Waits after a change until resources are where the cluster wants them, and tells a terminal how they get there.</summary>
-/// <param name="context">The command it runs in.</param>
-/// <param name="daemon">Where the change was made.</param>
-/// <param name="limit">How long; zero: not at all.</param>
+/// <summary>Waits after a change until the affected resources have settled, and prints progress on an interactive terminal.</summary>
+/// <param name="context">The context of the running command.</param>
+/// <param name="daemon">The daemon that accepted the change.</param>
+/// <param name="limit">The maximum time to wait. Zero means do not wait.</param>
 internal sealed class ResourceWait(CommandContext context, MembershipClient daemon, TimeSpan limit)
 {
     private static readonly TimeSpan LimitMax = TimeSpan.FromHours(24);
 
     private readonly Dictionary<string, string> _told = [];
 
-    /// <summary>The option for it.</summary>
+    /// <summary>Creates the <c>--wait</c> option.</summary>
     public static Option<string> Option() => new("--wait")
     {
-        Description = "How long to wait until it is where it should be (0: not at all).",
+        Description = "How long to wait for the resources to reach their target state (0: do not wait).",
         HelpName = "DURATION",
         DefaultValueFactory = static _ => "2m",
     };
 
-    /// <summary>The limit that the option says.</summary>
+    /// <summary>Reads the timeout from the <c>--wait</c> option.</summary>
     public static TimeSpan LimitOf(ParseResult parse, Option<string> option) => Values.Duration(parse, option, TimeSpan.Zero, LimitMax);
 
-    /// <summary>Waits for what a change did to one resource.</summary>
-    /// <param name="before">The table before the change, for the names of the nodes.</param>
-    /// <param name="change">What the change returned.</param>
-    /// <param name="goal">Where the command wants the resource; anywhere else is an error with the reason.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Waits until one resource has settled after a change.</summary>
+    /// <param name="before">The resource table before the change, used for node names.</param>
+    /// <param name="change">The daemon's response to the change.</param>
+    /// <param name="goal">The target state. If the resource settles in another state, the error gives the reason.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<ResourceStatus> ForAsync(ResourceTable before, ActOnResourceResponse change, ResourceGoal goal, CancellationToken cancellationToken)
     {
         var after = new ResourceTable { Quorate = true, Era = change.Era, Place = change.Place, Resources = { change.Resource }, Nodes = { before.Nodes } };
         return (await ForAsync(after, [change.Resource.Name], goal, cancellationToken))[0];
     }
 
-    /// <summary>Waits for what a change of a node did to all resources.</summary>
-    /// <returns>The resources that it set in motion or stopped from running.</returns>
+    /// <summary>Waits until all resources affected by a node change, such as standby, have settled.</summary>
+    /// <returns>The resources whose state, owner or target node the change altered.</returns>
     public Task<IReadOnlyList<ResourceStatus>> ForAsync(ResourceTable before, ResourceTable after, CancellationToken cancellationToken)
     {
         var earlier = before.Resources.ToDictionary(static resource => resource.Name, Place);
@@ -61,10 +61,10 @@ internal sealed class ResourceWait(CommandContext context, MembershipClient daem
         return resources;
     }
 
-    // Why it is not on the node it was moved to: where it is instead does not say that.
+    // Asks the daemon why the resource cannot run on the requested node, because its current status does not explain that.
     private async Task<string?> ObstacleAsync(string resource, uint node, CancellationToken cancellationToken)
     {
-        var why = await context.WithinTimeoutAsync("asking for the decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
+        var why = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
         return why.Nodes.FirstOrDefault(choice => choice.Node == node && !choice.Possible)?.Reason.TrimEnd('.');
     }
 
@@ -75,24 +75,24 @@ internal sealed class ResourceWait(CommandContext context, MembershipClient daem
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, time.Token);
         try
         {
-            await using var tables = new WatchStream<ResourceTable>(context, "waiting for the current resources", daemon.Resources.WatchAsync, either.Token);
+            await using var tables = new WatchStream<ResourceTable>(context, "waiting for the current resource state", daemon.Resources.WatchAsync, either.Token);
             while (!Tell(table, names))
             {
                 var next = await tables.NextAsync();
-                if (Settling.IsSince(next, changed.Era, changed.Place)) // else it is from before the change
+                if (Settling.IsSince(next, changed.Era, changed.Place)) // Ignore tables older than the change.
                     table = next;
             }
             return table;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            var late = names.Select(name => ResourceReader.Find(table, name)).OrderBy(Settling.IsSettled).First();   // all have settled where only quorum is missing
-            var detail = table.Quorate ? new ResourceText(table).Sentence(late) : "this side has no quorum and decides nothing";
+            var late = names.Select(name => ResourceReader.Find(table, name)).OrderBy(Settling.IsSettled).First();   // Without quorum, all of them may have settled.
+            var detail = table.Quorate ? new ResourceText(table).Sentence(late) : "this partition has no quorum";
             throw new CliException(ErrorCatalogue.ResourceUnderWay, ("resource", late.Name), ("limit", Durations.Format(limit)), ("detail", detail));
         }
     }
 
-    // True: nothing more happens to them by itself.
+    // Prints the progress of unsettled resources. Returns true once the partition has quorum and all resources have settled.
     private bool Tell(ResourceTable table, IReadOnlyList<string> names)
     {
         var text = new ResourceText(table);

@@ -4,23 +4,23 @@ using Membership.Cli.Problems;
 
 namespace Membership.Cli.Resources;
 
-/// <summary><c>mbr why</c>: the decision about a resource, node by node, and what would have to change for another one.</summary>
+/// <summary><c>mbr why</c>: explains a resource's placement node by node, and what would change it.</summary>
 internal static class WhyCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr why</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var name = new Argument<string>("RESOURCE") { Description = "Its name, as in the configuration." };
-        var at = new Option<string?>("--at") { Description = $"Where it was then, and what had led to it: {Moment.Forms}.", HelpName = "TIME" };
+        var name = new Argument<string>("RESOURCE") { Description = "The resource name in the configuration." };
+        var at = new Option<string?>("--at") { Description = $"Show where the resource ran at a past time and the events that led there: {Moment.Forms}.", HelpName = "TIME" };
         var also = HistoryCommand.Also();
-        return new Command("why", "Tell why a resource is where it is: for each node why it is chosen or not, and what would change that.") { name, at, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return new Command("why", "Explain a resource's placement: why each node was or was not chosen, and what would change that.") { name, at, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             if (Moment.Read(host, "--at", parse.GetValue(at)) is > 0 and var then)
                 return await new PastService(context, new HistoryReader(context, parse.GetRequiredValue(also))).TellAsync(parse.GetRequiredValue(name), then, cancellationToken) ? ExitCode.Ok : ExitCode.NotFound;
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
             var resource = ResourceReader.Find(table, parse.GetRequiredValue(name)).Name;
-            var why = await context.WithinTimeoutAsync("asking for the decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
+            var why = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
             var problems = ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)).AboutService(resource);
             var text = new ResourceText(table);
             context.Answer(
@@ -42,7 +42,7 @@ internal static class WhyCommand
                 () =>
                 {
                     var screen = text.Draw(why, host.Terminal);
-                    new ProblemText(host.Time.GetLocalNow()).AddTo(screen, problems.Without("resource-down"));   // the decision says why
+                    new ProblemText(host.Time.GetLocalNow()).AddTo(screen, problems.Without("resource-down"));   // The decision already explains that.
                     return screen;
                 });
             return ExitCode.Ok;

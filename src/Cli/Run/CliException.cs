@@ -1,15 +1,15 @@
 namespace Membership.Cli.Run;
 
-/// <summary>Ends a command with one error of the catalogue, filled with the actual values.</summary>
+/// <summary>Aborts a command with an error from the catalogue, with its placeholders filled in.</summary>
 internal sealed class CliException : Exception
 {
-    /// <summary>Fills the placeholders of <paramref name="entry"/>; values are escaped, so a hostile name cannot drive the terminal.</summary>
+    /// <summary>Creates the error by filling the placeholders of <paramref name="entry"/>. Values are escaped, so that untrusted text cannot inject terminal control sequences.</summary>
     public CliException(ErrorEntry entry, params ReadOnlySpan<(string Name, object Value)> values)
         : this(entry, null, values)
     {
     }
 
-    /// <summary>As above, keeping the exception that showed the problem for <c>--debug</c>.</summary>
+    /// <summary>Creates the error and keeps the underlying exception, which is printed when <c>MBR_DEBUG</c> is set.</summary>
     public CliException(ErrorEntry entry, Exception? inner, params ReadOnlySpan<(string Name, object Value)> values)
         : base(Fill(entry.Sentence, values), inner)
     {
@@ -18,13 +18,13 @@ internal sealed class CliException : Exception
         Fix = Fill(entry.Fix, values);
     }
 
-    /// <summary>The line of the catalogue.</summary>
+    /// <summary>The catalogue entry of this error.</summary>
     public ErrorEntry Entry { get; }
 
-    /// <summary>Why, with the actual values.</summary>
+    /// <summary>The likely cause, with its placeholders filled in.</summary>
     public string Cause { get; }
 
-    /// <summary>What to do, with the actual values.</summary>
+    /// <summary>The suggested fix, with its placeholders filled in.</summary>
     public string Fix { get; }
 
     private static string Fill(string template, ReadOnlySpan<(string Name, object Value)> values)

@@ -2,12 +2,12 @@ using System.Text;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Everything of this process and machine that a command may touch; a test passes its own.</summary>
+/// <summary>The process environment of a command: standard streams, environment variables, clock and daemon connector. Tests supply their own instance.</summary>
 internal sealed class CliHost
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
-    /// <summary>Builds a host on three streams; text written to them is UTF-8 and leaves at once.</summary>
+    /// <summary>Creates a host over three standard streams. Text is written as UTF-8 and flushed immediately.</summary>
     public CliHost(Stream input, Stream output, Stream error)
     {
         Input = input;
@@ -19,7 +19,7 @@ internal sealed class CliHost
     /// <summary>Standard input.</summary>
     public Stream Input { get; }
 
-    /// <summary>Standard output for bulk writers; <see cref="Out"/> keeps nothing back, so the two may be mixed.</summary>
+    /// <summary>Standard output as a byte stream, for bulk writes. <see cref="Out"/> flushes every write, so the two can be mixed.</summary>
     public Stream Output { get; }
 
     /// <summary>Standard output as text.</summary>
@@ -28,34 +28,34 @@ internal sealed class CliHost
     /// <summary>Standard error as text.</summary>
     public TextWriter Error { get; }
 
-    /// <summary>True when standard input is not a terminal, so that a payload may come from it.</summary>
+    /// <summary>True if standard input is not a terminal, so that a payload can be read from it.</summary>
     public bool InputIsRedirected { get; init; }
 
-    /// <summary>True when somebody watches standard error, so that progress may be written there.</summary>
+    /// <summary>True if standard error is a terminal, so that progress can be shown there.</summary>
     public bool ErrorIsWatched { get; init; }
 
-    /// <summary>What standard output can show.</summary>
+    /// <summary>The display capabilities of standard output.</summary>
     public Terminal Terminal { get; init; } = Terminal.Plain;
 
     /// <summary>Reads one environment variable.</summary>
     public Func<string, string?> Environment { get; init; } = static _ => null;
 
-    /// <summary>Where mbr's own files are; the daemon's program is looked for beside them.</summary>
+    /// <summary>The directory that contains mbr. The membershipd executable is searched for there.</summary>
     public string ProgramFolder { get; init; } = AppContext.BaseDirectory;
 
-    /// <summary>Looks at this machine, for what imported files leave open.</summary>
+    /// <summary>Inspects the local host, for details that imported configuration files do not specify.</summary>
     public Func<ThisMachine> Machine { get; init; } = static () => ThisMachine.Unknown;
 
-    /// <summary>The clock of time limits and ages.</summary>
+    /// <summary>The clock used for timeouts and elapsed times.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>How commands reach a daemon.</summary>
+    /// <summary>Opens connections to a daemon.</summary>
     public required IDaemonConnector Connector { get; init; }
 
-    /// <summary>True in the real process: Ctrl-C and SIGTERM cancel the command.</summary>
+    /// <summary>Whether Ctrl-C and SIGTERM cancel the command. True only in the real process.</summary>
     public bool HandlesSignals { get; init; }
 
-    /// <summary>The host of a real run of <c>mbr</c>.</summary>
+    /// <summary>Creates the host for the real <c>mbr</c> process.</summary>
     public static CliHost ForThisProcess() =>
         new(Console.OpenStandardInput(), new StandardOutput(), Console.OpenStandardError())
         {

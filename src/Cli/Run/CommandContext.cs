@@ -4,32 +4,32 @@ using Membership.V1;
 
 namespace Membership.Cli.Run;
 
-/// <summary>One run of one command: its host, the common options, and the way to its daemon.</summary>
-/// <param name="Host">The process it runs in.</param>
-/// <param name="Socket">The daemon's socket.</param>
-/// <param name="Timeout">How long any single answer may take.</param>
-/// <param name="Json">Write JSON instead of text.</param>
+/// <summary>The context of one command invocation: its host, the common options and access to the daemon.</summary>
+/// <param name="Host">The streams, environment and clock of the process.</param>
+/// <param name="Socket">The daemon's socket path or remote address.</param>
+/// <param name="Timeout">The timeout for each daemon response.</param>
+/// <param name="Json">Whether to write JSON instead of text.</param>
 internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Timeout, bool Json)
 {
-    /// <summary>What the SDK waits longer than the command, whose words say what was waited for; and how long a daemon has to end a stream that is complete.</summary>
+    /// <summary>The margin added to the SDK's timeout so that the command's timeout, whose error names the operation, fires first. It is also the time a daemon gets to close a completed stream.</summary>
     public static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The command as daemons are told it, for example <c>mbr group send</c>.</summary>
+    /// <summary>The client name reported to the daemon, for example <c>mbr group send</c>.</summary>
     public string Program { get; init; } = "mbr";
 
-    /// <summary>What --socket says; null: it is not there.</summary>
+    /// <summary>The value of <c>--socket</c>, or null if the option was not given.</summary>
     public string? SocketOption { get; init; }
 
-    /// <summary>The files of mutual TLS for daemons of other machines, as far as they are named.</summary>
+    /// <summary>The mutual TLS files for remote daemons. Some or all may be unspecified.</summary>
     public NamedTlsFiles Tls { get; init; } = new(null, null, null);
 
-    /// <summary>Connects within the time limit.</summary>
+    /// <summary>Connects to the daemon within the command's timeout.</summary>
     public Task<MembershipClient> ConnectAsync(CancellationToken cancellationToken) => ConnectAsync(Socket, cancellationToken);
 
-    /// <summary>Connects to another socket, or to a daemon of another machine (<c>https://host:port</c>), within the time limit.</summary>
-    /// <param name="socket">Where the daemon listens.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <param name="configure">Changes the options of the SDK.</param>
+    /// <summary>Connects to the given socket or remote daemon (<c>https://host:port</c>) within the command's timeout.</summary>
+    /// <param name="socket">The daemon's socket path or remote address.</param>
+    /// <param name="cancellationToken">Cancels the connection attempt.</param>
+    /// <param name="configure">Adjusts the SDK options before connecting.</param>
     public Task<MembershipClient> ConnectAsync(string socket, CancellationToken cancellationToken, Action<MembershipClientOptions>? configure = null) =>
         WithinTimeoutAsync(socket, "connecting", token =>
         {
@@ -38,11 +38,11 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             return Host.Connector.ConnectAsync(options, token);
         }, cancellationToken);
 
-    /// <summary>Runs one call and throws <c>MB1206</c> when it takes longer than the time limit, also when the call ignores its token.</summary>
+    /// <summary>Runs one call and throws <c>MB1206</c> if it exceeds the command's timeout, even if the call ignores its cancellation token.</summary>
     public Task<T> WithinTimeoutAsync<T>(string doing, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken) =>
         WithinTimeoutAsync(Socket, doing, call, cancellationToken);
 
-    /// <summary>As above, for a call without a result.</summary>
+    /// <summary>Runs one call that has no result and throws <c>MB1206</c> if it exceeds the command's timeout.</summary>
     public Task WithinTimeoutAsync(string doing, Func<CancellationToken, Task> call, CancellationToken cancellationToken) =>
         WithinTimeoutAsync(Socket, doing, async token =>
         {
@@ -50,14 +50,14 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             return true;
         }, cancellationToken);
 
-    /// <summary>How the cluster is, as that daemon sees it, within the time limit.</summary>
+    /// <summary>Reads the cluster status from a daemon within the command's timeout.</summary>
     public Task<GetStatusResponse> ReadStatusAsync(MembershipClient daemon, CancellationToken cancellationToken) =>
         WithinTimeoutAsync("reading the status", daemon.GetStatusAsync, cancellationToken);
 
-    /// <summary>Writes the answer of the command: one object of JSON, or a line of text.</summary>
+    /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
     public void Answer(Action<Utf8JsonWriter> json, string text) => Host.Out.WriteLine(Json ? JsonText.Object(json) : Escape.ForTerminal(text));
 
-    /// <summary>Writes the answer of the command: one object of JSON, or what is drawn.</summary>
+    /// <summary>Prints the command's result as one JSON object or as a drawn screen.</summary>
     public void Answer(Action<Utf8JsonWriter> json, Func<Screen> draw)
     {
         if (Json)
@@ -66,7 +66,7 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             draw().WriteTo(Host.Out);
     }
 
-    // A command ends with its connection: whoever started it decides whether to try again.
+    // Reconnection is disabled: a command fails when its connection breaks, and the caller decides whether to retry.
     private MembershipClientOptions OptionsOf(string socket)
     {
         var address = RemoteProbe.IsRemote(socket) ? RemoteProbe.Parse(socket) : null;

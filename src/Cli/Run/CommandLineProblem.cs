@@ -5,10 +5,10 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Says what is wrong with a command line, and what was probably meant.</summary>
+/// <summary>Describes command-line errors and suggests what the user probably meant.</summary>
 internal static class CommandLineProblem
 {
-    /// <summary>The problem in words; null: there is none.</summary>
+    /// <summary>Returns a description of the error in a parsed command line, or null if it is valid.</summary>
     public static string? Of(ParseResult parse)
     {
         if (parse.Errors.Count == 0) return Stray(parse);
@@ -16,24 +16,24 @@ internal static class CommandLineProblem
         var commands = command.Subcommands.Where(static each => !each.Hidden).Select(static each => each.Name).ToList();
         var words = parse.UnmatchedTokens;
         if (commands.Count > 0 && words.FirstOrDefault(static word => !word.StartsWith('-')) is { } name) return $"{path} has no command {name}. {Meant(name, commands)}";
-        if (commands.Count > 0 && command.Action is null) return $"{path} needs one of its commands: {string.Join(", ", commands)}";
+        if (commands.Count > 0 && command.Action is null) return $"{path} requires a subcommand: {string.Join(", ", commands)}";
         if (words.FirstOrDefault(static word => word.StartsWith('-')) is { } option)
             return $"{path} has no option {option}. {Meant(option, [.. command.Options.Where(static each => !each.Hidden).Select(static each => each.Name)])}";
-        return words.Count > 0 ? $"{path} does not know what to do with {words[0]}" : string.Join("; ", parse.Errors.Select(Sentence));
+        return words.Count > 0 ? $"{path} does not accept the argument {words[0]}" : string.Join("; ", parse.Errors.Select(Sentence));
     }
 
-    /// <summary>A command with those it belongs to, as it is typed.</summary>
+    /// <summary>Returns the full name of a command as it is typed, such as <c>mbr node list</c>.</summary>
     public static string PathOf(CommandResult result) => result.Parent is CommandResult parent ? $"{PathOf(parent)} {result.Command.Name}" : "mbr";
 
-    // The root is also `status`; an option for it in front of another command would otherwise be accepted and have no effect.
+    // The root command also acts as `status`. Without this check, a status option placed before another command would be silently ignored.
     private static string? Stray(ParseResult parse)
     {
         if (parse.CommandResult == parse.RootCommandResult) return null;
         var stray = parse.RootCommandResult.Children.OfType<OptionResult>().FirstOrDefault(static option => !option.Implicit);
-        return stray is null ? null : $"{stray.Option.Name} stands before the command; write it behind \"{PathOf(parse.CommandResult)}\"";
+        return stray is null ? null : $"{stray.Option.Name} must follow the command; put it after \"{PathOf(parse.CommandResult)}\"";
     }
 
-    // The parser's own sentences about values name types of .NET.
+    // Rewords the parser's messages about invalid values, because they mention .NET type names.
     private static string Sentence(ParseError error)
     {
         var place = error.SymbolResult is ArgumentResult { Parent: OptionResult owner } ? owner : error.SymbolResult;
@@ -50,5 +50,5 @@ internal static class CommandLineProblem
     }
 
     private static string Meant(string word, IReadOnlyList<string> known) =>
-        NearestKey.Of(word, known) is { } nearest ? $"Did you mean {nearest}?" : $"There are {string.Join(", ", known)}";
+        NearestKey.Of(word, known) is { } nearest ? $"Did you mean {nearest}?" : $"Valid choices: {string.Join(", ", known)}";
 }

@@ -3,30 +3,30 @@ using Membership.Client;
 
 namespace Membership.Cli.Run;
 
-/// <summary>What every command that talks to a daemon has in common: its last options, and how its action is wrapped.</summary>
+/// <summary>Adds the shared options and error handling to every command that connects to a daemon.</summary>
 internal static class CommonOptions
 {
-    /// <summary>Where a daemon listens when neither --socket nor MBR_SOCKET says otherwise.</summary>
+    /// <summary>The daemon socket used when neither <c>--socket</c> nor <c>MBR_SOCKET</c> is set.</summary>
     public const string DefaultSocket = "/run/membership/api.sock";
 
-    /// <summary>The option that names the daemon.</summary>
+    /// <summary>The name of the option that selects the daemon.</summary>
     public const string SocketName = "--socket";
 
-    /// <summary>Longest time limit that can be asked for.</summary>
+    /// <summary>The largest value that <c>--timeout</c> accepts.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
 
-    /// <summary>Adds the common options to a command and makes <paramref name="action"/> what it does. Its errors are thrown and written by <see cref="Mbr"/>.</summary>
+    /// <summary>Adds the common options to a command and sets <paramref name="action"/> as its handler. Errors propagate to <see cref="Mbr"/>, which prints them.</summary>
     public static Command WithDaemon(this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action)
     {
-        var json = new Option<bool>("--json") { Description = "Write JSON (numbers as numbers, one object) instead of text." };
+        var json = new Option<bool>("--json") { Description = "Write one JSON object instead of text. Numeric values are JSON numbers." };
         var socket = new Option<string?>(SocketName)
         {
-            Description = $"The daemon's Unix socket, or https://HOST:PORT of another machine's (or MBR_SOCKET; default {DefaultSocket}).",
+            Description = $"The daemon's Unix socket, or https://HOST:PORT of a remote daemon (or MBR_SOCKET; default {DefaultSocket}).",
             HelpName = "PATH",
         };
         var timeout = new Option<string>("--timeout")
         {
-            Description = "How long the daemon may take to answer.",
+            Description = "How long to wait for the daemon to respond.",
             HelpName = "DURATION",
             DefaultValueFactory = static _ => "3s",
         };

@@ -4,18 +4,18 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Opens the way to a daemon.</summary>
+/// <summary>Opens connections to a daemon.</summary>
 internal interface IDaemonConnector
 {
-    /// <summary>Connects, or throws the error that says why it cannot.</summary>
+    /// <summary>Connects to a daemon, or throws a <see cref="CliException"/> that explains why it cannot.</summary>
     Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
 
-    /// <summary>The process behind a socket, by the kernel's word; null where the kernel does not tell.</summary>
+    /// <summary>Returns the ID of the process that listens on a socket, or null if the kernel does not report it.</summary>
     int? ProcessOf(string socket);
 }
 
-/// <summary>Reaches a daemon over its Unix socket, or over mutual TLS where the options name its files.</summary>
-/// <param name="environment">Reads MBR_DAEMON_UID: the user, beside root and oneself, that the daemon may run as.</param>
+/// <summary>Connects to a daemon over its Unix socket, or over mutual TLS if the options specify TLS files.</summary>
+/// <param name="environment">Reads <c>MBR_DAEMON_UID</c>, a user ID that the daemon may run as in addition to root and the current user.</param>
 internal sealed class DaemonConnector(Func<string, string?> environment) : IDaemonConnector
 {
     public async Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
@@ -40,6 +40,6 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var user)
             ? [user]
             : throw new CliException(ErrorCatalogue.CommandLine,
-                ("problem", $"MBR_DAEMON_UID is \"{text}\", not a user number"), ("help", "id -u membershipd for the number"));
+                ("problem", $"MBR_DAEMON_UID is \"{text}\", which is not a numeric user ID"), ("help", "id -u membershipd for the user ID"));
     }
 }

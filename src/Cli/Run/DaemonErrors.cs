@@ -4,12 +4,12 @@ using Membership.Client;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Says in the words of the catalogue why a daemon did not do what it was asked for.</summary>
+/// <summary>Translates failures of daemon calls into errors from the catalogue.</summary>
 internal static class DaemonErrors
 {
-    /// <summary>The error for <paramref name="failure"/>.</summary>
-    /// <param name="failure">What the SDK says.</param>
-    /// <param name="socket">Where the daemon was reached.</param>
+    /// <summary>Returns the catalogue error that corresponds to <paramref name="failure"/>.</summary>
+    /// <param name="failure">The exception thrown by the SDK.</param>
+    /// <param name="socket">The daemon's socket path or remote address.</param>
     public static CliException Translate(MembershipException failure, string socket)
     {
         var detail = failure.Detail.TrimEnd('.');
@@ -17,7 +17,7 @@ internal static class DaemonErrors
             return new CliException(ErrorCatalogue.ForeignServer, failure, ("socket", socket), ("detail", detail));
         if (Find<RpcException>(failure) is not { } call)
             return WithoutStatus(failure, socket, detail);
-        // What answers speaks HTTP/2, but not gRPC.
+        // The server speaks HTTP/2 but not gRPC.
         if (call.Status.Detail.StartsWith("Bad gRPC response", StringComparison.Ordinal))
             return new CliException(ErrorCatalogue.NotADaemon, failure, ("socket", socket), ("detail", detail));
         if (call.StatusCode == StatusCode.Unavailable || call.Status.DebugException is not null)
@@ -27,7 +27,7 @@ internal static class DaemonErrors
             : new CliException(EntryOf(call.StatusCode), failure, ("socket", socket), ("detail", $"{detail} ({call.StatusCode})"));
     }
 
-    // The daemon ended a stream, or said why in the stream itself.
+    // Handles failures without a gRPC status: the daemon closed a stream or reported the reason inside the stream.
     private static CliException WithoutStatus(MembershipException failure, string socket, string detail) => failure.Reason switch
     {
         MembershipReason.CutOff => new CliException(ErrorCatalogue.GroupCutOff, failure, ("detail", detail), ("from", "")),

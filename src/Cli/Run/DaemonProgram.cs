@@ -3,16 +3,16 @@ using System.Diagnostics;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Finds and runs the daemon's program, which alone knows what a good configuration is.</summary>
+/// <summary>Locates and runs the membershipd executable, which contains the only configuration validator.</summary>
 internal static class DaemonProgram
 {
     private const string Name = "membershipd";
     private const string SolutionFile = "Membership.sln";
 
-    /// <summary>How long it may take: a launcher in a source tree may have to build it first.</summary>
+    /// <summary>The timeout for one run. It is long because the launcher in a source tree may have to build the daemon first.</summary>
     public static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(5);
 
-    /// <summary>The program: MBR_DAEMON, else beside mbr, else installed, else the launcher of the source tree.</summary>
+    /// <summary>Returns the path of membershipd. Tries <c>MBR_DAEMON</c>, then next to mbr, then the installed location, then the source tree's launcher.</summary>
     public static string Find(CliHost host)
     {
         if (host.Environment("MBR_DAEMON") is { Length: > 0 } named)
@@ -28,11 +28,11 @@ internal static class DaemonProgram
         return places.Find(File.Exists) ?? throw Missing(places);
     }
 
-    /// <summary>Runs it, passes its output through, and returns its exit code.</summary>
+    /// <summary>Runs membershipd, forwards its output and returns its exit code.</summary>
     public static Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken) =>
         RunAsync(host, arguments, host.Output, host.Error, cancellationToken);
 
-    /// <summary>Runs it and returns what it writes to standard output.</summary>
+    /// <summary>Runs membershipd and returns its standard output.</summary>
     public static async Task<byte[]> ReadAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         using var output = new MemoryStream();
@@ -60,7 +60,7 @@ internal static class DaemonProgram
             process.Kill(entireProcessTree: true);
             if (cancellationToken.IsCancellationRequested)
                 throw;
-            throw new CliException(ErrorCatalogue.DaemonProgramFailed, ("program", program), ("detail", $"it did not end within {TimeLimit.TotalMinutes} minutes"));
+            throw new CliException(ErrorCatalogue.DaemonProgramFailed, ("program", program), ("detail", $"it did not exit within {TimeLimit.TotalMinutes} minutes"));
         }
     }
 

@@ -1,9 +1,9 @@
 namespace Membership.Cli.Run;
 
-/// <content>All of it, for <c>mbr explain</c> and the manual.</content>
+/// <content>The list of all errors, for <c>mbr explain</c> and the manual.</content>
 internal static partial class ErrorCatalogue
 {
-    /// <summary>All entries, ascending by code.</summary>
+    /// <summary>All catalogue entries, sorted by code.</summary>
     public static IReadOnlyList<ErrorEntry> All => field ??=
     [
         CommandLine, NotADuration, NotASize, OutOfRange, OptionsExclude, SocketPathTooLong, BadNodeList, NoPayload,

@@ -1,9 +1,9 @@
 namespace Membership.Cli.Run;
 
-/// <summary>One line of the error catalogue: what can go wrong, as the operator reads it.</summary>
-/// <param name="Code">MB and four digits; never reused.</param>
-/// <param name="ExitCode">What the process exits with.</param>
-/// <param name="Sentence">What happened, with {placeholders} for the actual values.</param>
-/// <param name="Cause">Why that usually is.</param>
-/// <param name="Fix">What the operator can do.</param>
+/// <summary>One entry of the error catalogue, with the texts shown to the operator.</summary>
+/// <param name="Code">The error code: MB followed by four digits. Codes are never reused.</param>
+/// <param name="ExitCode">The process exit code for this error.</param>
+/// <param name="Sentence">The error message, with {placeholders} for the actual values.</param>
+/// <param name="Cause">The usual cause of the error.</param>
+/// <param name="Fix">The suggested fix.</param>
 internal sealed record ErrorEntry(string Code, int ExitCode, string Sentence, string Cause, string Fix);

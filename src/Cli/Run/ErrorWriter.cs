@@ -1,9 +1,9 @@
 namespace Membership.Cli.Run;
 
-/// <summary>Writes an error for people (code, sentence, cause, fix) or as one JSON line.</summary>
+/// <summary>Prints an error as text (code, message, cause and fix) or as one line of JSON.</summary>
 internal static class ErrorWriter
 {
-    /// <summary>Writes <paramref name="error"/>.</summary>
+    /// <summary>Prints <paramref name="error"/> in the selected format.</summary>
     public static void Write(TextWriter writer, CliException error, bool json) => writer.WriteLine(json
         ? ToJson(error)
         : $"{error.Entry.Code} {error.Message}\n  cause: {error.Cause}\n  fix: {error.Fix}");

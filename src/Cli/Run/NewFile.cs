@@ -2,16 +2,16 @@ using System.Text;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Writes files that did not exist before: never overwrites, leaves nothing half-written.</summary>
+/// <summary>Creates new files. Never overwrites an existing file, and deletes the new one if the write fails.</summary>
 internal static class NewFile
 {
-    /// <summary>Owner only: secrets.</summary>
+    /// <summary>Mode 0600, for secrets: only the owner can read and write.</summary>
     public const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>Everybody may read.</summary>
+    /// <summary>Mode 0644: all users can read.</summary>
     public const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>Creates <paramref name="file"/> with the text and mode, on disk when it returns.</summary>
+    /// <summary>Creates <paramref name="file"/> with the given text and mode, and flushes it to disk before returning.</summary>
     public static void Write(string file, string text, UnixFileMode mode)
     {
         try
@@ -24,7 +24,7 @@ internal static class NewFile
             }
             catch (IOException)
             {
-                File.Delete(file); // half a key is worse than none
+                File.Delete(file); // A truncated key file is worse than a missing one.
                 throw;
             }
         }

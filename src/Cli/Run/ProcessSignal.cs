@@ -3,10 +3,10 @@ using Membership.Keeper;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Signals for processes that this one started.</summary>
+/// <summary>Sends signals to child processes.</summary>
 internal static class ProcessSignal
 {
-    /// <summary>SIGTERM: asks it to end. Does nothing where it has, or where that is refused, as for <c>sudo</c>: whoever asks waits for the end anyway.</summary>
+    /// <summary>Sends SIGTERM to a process unless it has exited. A failure, such as missing permission to signal <c>sudo</c>, is ignored because the caller waits for the exit anyway.</summary>
     public static void Terminate(Process process)
     {
         if (!process.HasExited) _ = Posix.Kill(process.Id, Posix.SignalTerminate);

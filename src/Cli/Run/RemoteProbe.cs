@@ -5,19 +5,19 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Connects to a daemon of another machine once, to learn exactly why that is not possible.</summary>
+/// <summary>Makes one test connection to a remote daemon, so that a failure can be reported with its exact cause.</summary>
 internal static class RemoteProbe
 {
-    /// <summary>True for an address of another machine, as opposed to the path of a socket.</summary>
+    /// <summary>Returns true for a remote <c>https://</c> address and false for a socket path.</summary>
     public static bool IsRemote(string address) => address.StartsWith("https://", StringComparison.Ordinal);
 
-    /// <summary>The address as one; a usage error when it is none.</summary>
+    /// <summary>Parses a remote address, and throws a usage error if it is invalid.</summary>
     public static Uri Parse(string address) =>
         Endpoint.TryReadUri(address, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
             ? uri
             : throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"), ("help", "mbr status --help"));
 
-    /// <summary>Returns when the daemon has accepted this side's certificate; otherwise throws the error that says what is in the way.</summary>
+    /// <summary>Returns once the daemon has accepted the client certificate. Otherwise throws an error that names the cause.</summary>
     public static async Task CheckAsync(Uri address, TlsFiles files, CancellationToken cancellationToken)
     {
         try
@@ -39,11 +39,11 @@ internal static class RemoteProbe
         }
         catch (IOException broken)
         {
-            throw new CliException(ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", Innermost(broken).TrimEnd('.')));   // it ended during the handshake
+            throw new CliException(ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", Innermost(broken).TrimEnd('.')));   // The connection closed during the handshake.
         }
     }
 
-    // In TLS 1.3 this side is through before the server has looked at its certificate: a refusal comes in place of the first answer.
+    // In TLS 1.3 the client finishes the handshake before the server verifies its certificate, so a rejection appears only on the first read.
     private static async Task AnswerAsync(Stream stream, CancellationToken cancellationToken)
     {
         try

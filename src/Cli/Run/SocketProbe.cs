@@ -3,23 +3,23 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Connects to a Unix socket once to learn why that is not possible, who is behind it, or whether he speaks HTTP/2 at all.</summary>
+/// <summary>Makes one test connection to a Unix socket, to find out why connecting fails, which process listens there, or whether it speaks HTTP/2.</summary>
 internal static class SocketProbe
 {
-    /// <summary>Longest path the system accepts in a socket address (sun_path less its final zero), bytes.</summary>
+    /// <summary>The maximum length of a Unix socket path in bytes (sun_path without its terminating zero).</summary>
     public const int PathBytesMax = 107;
 
-    /// <summary>Each frame of HTTP/2 begins with so many bytes.</summary>
+    /// <summary>The length of an HTTP/2 frame header in bytes.</summary>
     public const int FrameHeaderBytes = 9;
 
     private const int FrameTypeAt = 3;
     private const int StreamIdAt = 5;
     private const byte SettingsFrame = 4;
 
-    /// <summary>How a client of HTTP/2 begins (RFC 9113, 3.4): its connection preface and an empty SETTINGS frame. The server's SETTINGS follow.</summary>
+    /// <summary>The first bytes that an HTTP/2 client sends (RFC 9113, 3.4): the connection preface and an empty SETTINGS frame. The server replies with its own SETTINGS.</summary>
     public static readonly byte[] Preface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, SettingsFrame, 0, 0, 0, 0, 0];
 
-    /// <summary>Connects; throws the error that says what is in the way.</summary>
+    /// <summary>Checks that an HTTP/2 server accepts connections at the path. Otherwise throws an error that names the cause.</summary>
     public static async Task ConnectAsync(string path, string user, CancellationToken cancellationToken)
     {
         RefusePath(path);
@@ -35,7 +35,7 @@ internal static class SocketProbe
         await GreetAsync(socket, path, cancellationToken);
     }
 
-    /// <summary>The process that listens there; null where the kernel does not tell.</summary>
+    /// <summary>Returns the ID of the process that listens at the path, or null if the kernel does not report it.</summary>
     public static int? ProcessOf(string path)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -43,7 +43,7 @@ internal static class SocketProbe
         return UnixPeer.Of(socket)?.ProcessId;
     }
 
-    // RFC 9113, 3.4: both sides begin with SETTINGS. Asked here, because an HTTP client takes long to give up on a server of another protocol.
+    // Both sides must start with SETTINGS (RFC 9113, 3.4). Check that here, because an HTTP client is slow to give up on a non-HTTP/2 server.
     private static async Task GreetAsync(Socket socket, string path, CancellationToken cancellationToken)
     {
         var answer = new byte[FrameHeaderBytes];
@@ -61,7 +61,7 @@ internal static class SocketProbe
         if (length == answer.Length && answer[FrameTypeAt] == SettingsFrame && answer.AsSpan(StreamIdAt).IndexOfAnyExcept((byte)0) < 0)
             return;
         throw new CliException(ErrorCatalogue.NotADaemon, ("socket", path),
-            ("detail", length == 0 ? "it closed the connection at once" : $"it says \"{System.Text.Encoding.Latin1.GetString(answer, 0, length)}\""));
+            ("detail", length == 0 ? "it closed the connection immediately" : $"it sent \"{System.Text.Encoding.Latin1.GetString(answer, 0, length)}\""));
     }
 
     private static void RefusePath(string path)
@@ -70,12 +70,12 @@ internal static class SocketProbe
         if (length > PathBytesMax)
             throw new CliException(ErrorCatalogue.SocketPathTooLong, ("socket", path), ("length", length), ("maximum", PathBytesMax));
         if (Directory.Exists(path))
-            throw NotASocket(path, "a folder");
+            throw NotASocket(path, "a directory");
         if (new FileInfo(path) is { Exists: true } file && file.LinkTarget is null && IsRegular(file))
-            throw NotASocket(path, "an ordinary file");
+            throw NotASocket(path, "a regular file");
     }
 
-    // A socket's length is always zero and it can be neither read nor mapped; Normal is what .NET reports for ordinary files and sockets alike.
+    // .NET reports the Normal attribute for regular files and sockets alike. A socket always has length zero and cannot be opened for reading.
     private static bool IsRegular(FileInfo file)
     {
         if (file.Length > 0)
@@ -87,7 +87,7 @@ internal static class SocketProbe
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return false; // a socket (ENXIO), or a file that may not be read: connecting tells which
+            return false; // A socket (ENXIO) or an unreadable file. Connecting will show which.
         }
     }
 

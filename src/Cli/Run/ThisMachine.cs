@@ -3,25 +3,25 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Run;
 
-/// <summary>What old files leave open because the machine they lie on knows it.</summary>
-/// <param name="HostName">As <c>uname -n</c> says it.</param>
-/// <param name="Addresses">Without those of the loopback interface.</param>
-/// <param name="HasFile">Whether a file is there.</param>
+/// <summary>Facts about the local host that imported configuration files rely on but do not state.</summary>
+/// <param name="HostName">The host name, as printed by <c>uname -n</c>.</param>
+/// <param name="Addresses">The host's IP addresses, excluding the loopback interface.</param>
+/// <param name="HasFile">Tests whether a file exists.</param>
 internal sealed record ThisMachine(string HostName, IReadOnlyList<OwnAddress> Addresses, Func<string, bool> HasFile)
 {
     private const int TextMax = 65_536;
 
-    /// <summary>The text of a file; null: it is not there, cannot be read, or is too long to be written by hand.</summary>
+    /// <summary>Reads a text file. Returns null if it is missing, unreadable, or too large to be hand-written (over 64 KiB).</summary>
     public Func<string, string?> ReadText { get; init; } = static _ => null;
 
-    /// <summary>Says nothing about anything.</summary>
+    /// <summary>A placeholder host with no name, addresses or files.</summary>
     public static ThisMachine Unknown { get; } = new("", [], static _ => false);
 
     private static readonly string[] UnitFolders = ["/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
-    /// <summary>The machine as it is.</summary>
+    /// <summary>Inspects the real local host.</summary>
     public static ThisMachine Look() => new(
-        Dns.GetHostName(),   // all of it: MachineName ends at the first dot
+        Dns.GetHostName(),   // Environment.MachineName would truncate the name at the first dot.
         LinkNetworks.OfThisMachine(),
         File.Exists)
     {
@@ -33,14 +33,14 @@ internal sealed record ThisMachine(string HostName, IReadOnlyList<OwnAddress> Ad
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {
-                return null;   // as one that is not there
+                return null;   // Treat an unreadable file as missing.
             }
         },
     };
 
-    /// <summary>Whether systemd has a service of that name here.</summary>
+    /// <summary>Returns whether a systemd service unit of that name is installed on this host.</summary>
     public bool HasUnit(string name) => UnitFolders.Any(folder => HasFile($"{folder}/{name}.service"));
 
-    /// <summary>The text of a script; null: there is none, or it is a program of another kind.</summary>
+    /// <summary>Returns the text of a script, or null if the file is missing or does not start with <c>#!</c>.</summary>
     public string? ReadScript(string path) => ReadText(path) is { } text && text.StartsWith("#!", StringComparison.Ordinal) ? text : null;
 }

@@ -3,26 +3,26 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Run;
 
-/// <summary>The three options that name the files of mutual TLS, for daemons of other machines; each can come from the environment.</summary>
+/// <summary>The three options that specify the mutual TLS files for remote daemons. Each falls back to an environment variable.</summary>
 internal sealed class TlsOptions
 {
-    /// <summary>Option for the authorities.</summary>
+    /// <summary>The name of the option for the CA certificates.</summary>
     public const string AuthoritiesName = "--tls-ca";
 
-    /// <summary>Option for the certificate.</summary>
+    /// <summary>The name of the option for the client certificate.</summary>
     public const string CertificateName = "--tls-cert";
 
-    /// <summary>Option for its key.</summary>
+    /// <summary>The name of the option for the client certificate's private key.</summary>
     public const string KeyName = "--tls-key";
 
     private readonly Option<string?> _authorities = new(AuthoritiesName)
     {
-        Description = $"Authorities a remote daemon's certificate is checked against, PEM (or {TlsFiles.AuthoritiesVariable}).",
+        Description = $"PEM file of the CA certificates used to verify a remote daemon (or {TlsFiles.AuthoritiesVariable}).",
         HelpName = "FILE",
     };
 
-    private readonly Option<string?> _certificate = new(CertificateName) { Description = $"Your certificate for a remote daemon, PEM (or {TlsFiles.CertificateVariable}).", HelpName = "FILE" };
-    private readonly Option<string?> _key = new(KeyName) { Description = $"The private key of that certificate, PEM (or {TlsFiles.KeyVariable}).", HelpName = "FILE" };
+    private readonly Option<string?> _certificate = new(CertificateName) { Description = $"PEM file of your client certificate for a remote daemon (or {TlsFiles.CertificateVariable}).", HelpName = "FILE" };
+    private readonly Option<string?> _key = new(KeyName) { Description = $"PEM file of the client certificate's private key (or {TlsFiles.KeyVariable}).", HelpName = "FILE" };
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
@@ -32,7 +32,7 @@ internal sealed class TlsOptions
         command.Options.Add(_key);
     }
 
-    /// <summary>What is named, complete or not: only who opens a connection to another machine needs the files.</summary>
+    /// <summary>Reads the TLS paths from the options and the environment. Missing paths are allowed here, because only remote connections need them.</summary>
     public NamedTlsFiles Read(CliHost host, ParseResult parse) => new(
         Value(parse.GetValue(_authorities), host.Environment(TlsFiles.AuthoritiesVariable)),
         Value(parse.GetValue(_certificate), host.Environment(TlsFiles.CertificateVariable)),
@@ -41,10 +41,10 @@ internal sealed class TlsOptions
     private static string? Value(string? option, string? variable) => option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
 }
 
-/// <summary>The files of mutual TLS as far as options and environment name them; null: not named.</summary>
+/// <summary>The paths of the mutual TLS files given by options or the environment. A path is null if it was not specified.</summary>
 internal sealed record NamedTlsFiles(string? Authorities, string? Certificate, string? Key)
 {
-    /// <summary>All three, for a connection to another machine; a usage error says which are not named.</summary>
+    /// <summary>Returns all three files for a remote connection, or throws a usage error that lists the missing ones.</summary>
     public TlsFiles Require()
     {
         if (this is { Authorities: { } authorities, Certificate: { } certificate, Key: { } key }) return new TlsFiles { Authorities = authorities, Certificate = certificate, Key = key };

@@ -4,10 +4,10 @@ using System.Numerics;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Reads option values with units and limits; what is wrong is a usage error with the value and the limit.</summary>
+/// <summary>Parses and range-checks option values. An invalid value causes a usage error that shows the value and the limits.</summary>
 internal static class Values
 {
-    /// <summary>A duration within limits.</summary>
+    /// <summary>Parses a duration option and checks that it is within the limits.</summary>
     public static TimeSpan Duration(ParseResult parse, Option<string> option, TimeSpan minimum, TimeSpan maximum)
     {
         var text = parse.GetRequiredValue(option);
@@ -18,7 +18,7 @@ internal static class Values
         return duration;
     }
 
-    /// <summary>A size in bytes within limits.</summary>
+    /// <summary>Parses a size in bytes and checks that it is within the limits.</summary>
     public static int Size(string option, string text, int minimum, int maximum)
     {
         if (!Durations.TryParseSize(text, out var bytes))
@@ -28,14 +28,14 @@ internal static class Values
         return (int)bytes;
     }
 
-    /// <summary>A number within limits.</summary>
+    /// <summary>Reads a numeric option and checks that it is within the limits.</summary>
     public static T Within<T>(ParseResult parse, Option<T> option, T minimum, T maximum) where T : struct, INumber<T> =>
         Within(option.Name, parse.GetValue(option), minimum, maximum);
 
-    /// <summary>A number within limits.</summary>
+    /// <summary>Returns a number after checking that it is within the limits.</summary>
     public static T Within<T>(string option, T value, T minimum, T maximum) where T : struct, INumber<T>
     {
-        if (!(value >= minimum && value <= maximum)) // also refuses NaN
+        if (!(value >= minimum && value <= maximum)) // The negated form also rejects NaN.
             throw OutOfRange(option, Number(value), Number(minimum), Number(maximum));
         return value;
     }

@@ -4,7 +4,7 @@ using Membership.Client;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Items of a daemon's watch, one at a time; the first, where the daemon has to give it at once, within the time limit.</summary>
+/// <summary>Reads the items of a daemon's watch stream one at a time. If the first item is expected immediately, the command's timeout applies to it.</summary>
 internal sealed class WatchStream<T> : IAsyncDisposable
 {
     private readonly CommandContext _context;
@@ -14,11 +14,11 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     private bool _isFirst = true;
     private Task<T>? _pending;
 
-    /// <summary>Opens the stream.</summary>
-    /// <param name="context">The command it runs in.</param>
-    /// <param name="waitingFor">What the first item is, for the error when it does not come; null: it may take any time.</param>
-    /// <param name="open">Begins to watch.</param>
-    /// <param name="cancellationToken">Ends the stream.</param>
+    /// <summary>Opens the watch stream.</summary>
+    /// <param name="context">The context of the running command.</param>
+    /// <param name="waitingFor">Describes the wait for the first item in a timeout error. Null disables that timeout.</param>
+    /// <param name="open">Starts the watch call.</param>
+    /// <param name="cancellationToken">Closes the stream.</param>
     public WatchStream(CommandContext context, string? waitingFor, Func<CancellationToken, IAsyncEnumerable<T>> open, CancellationToken cancellationToken)
     {
         _context = context;
@@ -27,7 +27,7 @@ internal sealed class WatchStream<T> : IAsyncDisposable
         _items = open(_stop.Token).GetAsyncEnumerator(_stop.Token);
     }
 
-    /// <summary>The next item; throws the error that says why there is none.</summary>
+    /// <summary>Returns the next item, or throws a <see cref="CliException"/> if the stream fails or ends.</summary>
     public Task<T> NextAsync()
     {
         var move = MoveAsync();
@@ -38,12 +38,12 @@ internal sealed class WatchStream<T> : IAsyncDisposable
         return _context.WithinTimeoutAsync(_waitingFor, _ => move, _stop.Token);
     }
 
-    /// <summary>Writes each item as a line until so many are shown or the operator interrupts; returns the last.</summary>
-    /// <param name="limit">How many; 0: no limit.</param>
-    /// <param name="kind">The event's name in JSON.</param>
-    /// <param name="fields">Writes an item's fields of JSON.</param>
-    /// <param name="text">An item as text, which the time of day is put in front of.</param>
-    /// <param name="cancellationToken">The operator's interruption.</param>
+    /// <summary>Prints each item as one line until the limit is reached or the operator interrupts. Returns the last item.</summary>
+    /// <param name="limit">The maximum number of items, or 0 for no limit.</param>
+    /// <param name="kind">The value of the <c>event</c> field in JSON output.</param>
+    /// <param name="fields">Writes an item's JSON fields.</param>
+    /// <param name="text">Formats an item as text. The time of day is prepended.</param>
+    /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
     public async Task<T?> ShowAsync(long limit, string kind, Action<Utf8JsonWriter, T> fields, Func<T, string> text, CancellationToken cancellationToken)
     {
         T? last = default;
@@ -65,12 +65,12 @@ internal sealed class WatchStream<T> : IAsyncDisposable
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // what was shown remains
+            // An interrupt is the normal way to end a watch.
         }
         return last;
     }
 
-    /// <summary>Writes lines of what comes until <paramref name="write"/> returns true or the operator interrupts.</summary>
+    /// <summary>Passes each item to <paramref name="write"/> until it returns true or the operator interrupts. Flushes the lines whenever the buffer is full or the stream is idle.</summary>
     public async Task WriteToAsync(LineBuffer lines, Func<T, bool> write, CancellationToken cancellationToken)
     {
         try
@@ -86,7 +86,7 @@ internal sealed class WatchStream<T> : IAsyncDisposable
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // what was written remains
+            // An interrupt is the normal way to end a watch.
         }
         finally
         {
@@ -97,7 +97,7 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        if (_pending is not null) // an enumerator may only be disposed of between two moves; why this one ended is known already
+        if (_pending is not null) // An enumerator cannot be disposed during MoveNextAsync. Its error is no longer needed.
             await ((Task)_pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _items.DisposeAsync();
         _stop.Dispose();

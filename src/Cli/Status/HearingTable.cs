@@ -2,42 +2,42 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Whether one node hears another, as far as this daemon knows.</summary>
+/// <summary>Whether one node receives packets from another, as far as the queried daemon knows.</summary>
 internal enum Hearing
 {
-    /// <summary>No report of that node has arrived.</summary>
+    /// <summary>No report from the receiving node is available.</summary>
     Unknown,
 
-    /// <summary>It hears the other.</summary>
+    /// <summary>The node receives packets from the other node.</summary>
     Yes,
 
-    /// <summary>It does not.</summary>
+    /// <summary>The node receives no packets from the other node.</summary>
     No,
 }
 
-/// <summary>A node that does not hear another although the other hears it.</summary>
-/// <param name="Deaf">Does not hear.</param>
-/// <param name="Unheard">Is not heard, but hears.</param>
-/// <param name="Links">The links concerned where this daemon knows them; else empty.</param>
+/// <summary>A pair of nodes between which packets flow in only one direction.</summary>
+/// <param name="Deaf">The node that receives nothing from the other.</param>
+/// <param name="Unheard">The node whose packets are lost, although it receives the other's packets.</param>
+/// <param name="Links">The affected links, or empty if the queried daemon does not know them.</param>
 internal sealed record OneWay(NodeStatus Deaf, NodeStatus Unheard, IReadOnlyList<string> Links);
 
-/// <summary>Who hears whom: own links for this node's row and column, the nodes' own reports for the rest.</summary>
-/// <remarks>A node reports its two-way contacts; a pair where only one side reports contact is one-way as far as can be told from here.</remarks>
+/// <summary>The connectivity matrix of the cluster. The local node's row and column come from its own links, and the other cells from the peers' reports.</summary>
+/// <remarks>Each node reports the peers it has two-way contact with. If only one node of a pair reports contact, the pair is treated as one-way.</remarks>
 internal sealed class HearingTable
 {
     private readonly GetStatusResponse _status;
 
-    /// <summary>Reads the matrix out of a status.</summary>
+    /// <summary>Builds the matrix from a status response.</summary>
     public HearingTable(GetStatusResponse status)
     {
         _status = status;
         Nodes = status.Nodes;
     }
 
-    /// <summary>The nodes in their configured order: rows hear columns.</summary>
+    /// <summary>The nodes in configuration order. Rows are receivers and columns are senders.</summary>
     public IReadOnlyList<NodeStatus> Nodes { get; }
 
-    /// <summary>Whether <paramref name="listener"/> hears <paramref name="speaker"/>.</summary>
+    /// <summary>Returns whether <paramref name="listener"/> receives packets from <paramref name="speaker"/>.</summary>
     public Hearing Of(NodeStatus listener, NodeStatus speaker)
     {
         if (listener.Node == _status.Node)
@@ -49,10 +49,10 @@ internal sealed class HearingTable
         return From(listener.Hears.Contains(speaker.Node));
     }
 
-    /// <summary>The links of this node on which <paramref name="peer"/> is not heard.</summary>
+    /// <summary>Returns the local node's links on which nothing is received from <paramref name="peer"/>.</summary>
     public static IEnumerable<LinkStatus> Silent(NodeStatus peer) => peer.Links.Where(static link => !link.Hears);
 
-    /// <summary>The best measured round trip to a peer in microseconds, or null.</summary>
+    /// <summary>Returns the lowest measured round-trip time between the local node and a peer in microseconds, or null if there is none.</summary>
     public long? RoundTripUs(NodeStatus listener, NodeStatus speaker)
     {
         if (listener.Node != _status.Node && speaker.Node != _status.Node)
@@ -62,7 +62,7 @@ internal sealed class HearingTable
         return measured.Count > 0 ? measured.Min() : null;
     }
 
-    /// <summary>Every pair in which exactly one side hears the other, and every one-way link of this node.</summary>
+    /// <summary>Finds every node pair with one-way connectivity, and every one-way link of the local node.</summary>
     public IReadOnlyList<OneWay> OneWays()
     {
         var found = new List<OneWay>();

@@ -5,12 +5,12 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr link list</c>: every link of this node to every other, with what was measured on it.</summary>
+/// <summary><c>mbr link list</c>: lists this node's links to every peer, with their measurements.</summary>
 internal static class LinkListCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr link list</c>.</summary>
     public static Command Create(CliHost host) =>
-        new Command("list", "List every link of this node with state, round trip, loss and datagram size.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("list", "List this node's links with state, round-trip time, packet loss and UDP packet size.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);

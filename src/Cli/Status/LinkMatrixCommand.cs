@@ -4,12 +4,12 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr link matrix</c>: rows hear columns; what works in one direction only is seen at once.</summary>
+/// <summary><c>mbr link matrix</c>: shows which node (row) receives packets from which (column), so that one-way links stand out.</summary>
 internal static class LinkMatrixCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr link matrix</c>.</summary>
     public static Command Create(CliHost host) =>
-        new Command("matrix", "Show who hears whom: rows hear columns, round trips in ms.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("matrix", "Show the connectivity matrix: whether each node (row) receives packets from each other node (column), with round-trip times in ms.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
@@ -52,7 +52,7 @@ internal static class LinkMatrixCommand
 
         var screen = table.ToScreen(terminal);
         foreach (var oneWay in matrix.OneWays())
-            screen.Line(new Span($" {symbols.Triangle} one-way: {Sentence(oneWay)}. Usually a firewall or a wrong port.", Tone.Warning));
+            screen.Line(new Span($" {symbols.Triangle} one-way: {Sentence(oneWay)}. The usual cause is a firewall or a wrong port.", Tone.Warning));
         return screen;
     }
 
@@ -77,7 +77,7 @@ internal static class LinkMatrixCommand
     private static string Sentence(OneWay oneWay)
     {
         var links = oneWay.Links.Count > 0 ? $" (link {string.Join(", ", oneWay.Links)})" : "";
-        return $"{oneWay.Deaf.Name} does not hear {oneWay.Unheard.Name}, but {oneWay.Unheard.Name} hears {oneWay.Deaf.Name}{links}";
+        return $"{oneWay.Deaf.Name} receives nothing from {oneWay.Unheard.Name}, but {oneWay.Unheard.Name} receives packets from {oneWay.Deaf.Name}{links}";
     }
 
     private static string Word(Hearing hearing) => hearing switch

@@ -2,10 +2,10 @@ using System.CommandLine;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr node list</c>: every configured node; unreachable ones are rows like the others.</summary>
+/// <summary><c>mbr node list</c>: lists every configured node, including unreachable ones.</summary>
 internal static class NodeListCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr node list</c>.</summary>
     public static Command Create(CliHost host) =>
         new Command("list", "List every configured node with its state, votes, version and links.").WithDaemon(host, async (context, _, cancellationToken) =>
         {

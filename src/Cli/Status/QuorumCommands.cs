@@ -5,18 +5,18 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr quorum</c>: who may act, why, and what an operator may change about it.</summary>
+/// <summary><c>mbr quorum</c>: shows the quorum state and its reason, and lets an operator change the votes.</summary>
 internal static class QuorumCommands
 {
-    /// <summary>Most votes of one node.</summary>
+    /// <summary>The maximum number of votes of one node.</summary>
     public const ulong VotesMax = 1_000_000;
 
-    /// <summary>Most expected votes: 64 nodes with the most votes each.</summary>
+    /// <summary>The maximum number of expected votes: 64 nodes with the maximum votes each.</summary>
     public const ulong ExpectedMax = 64 * VotesMax;
 
     /// <summary>Builds <c>quorum status</c>.</summary>
     public static Command Status(CliHost host) =>
-        new Command("status", "Show whether this side may act, and why. Exits 0 when quorate, 2 when not.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("status", "Show whether this partition has quorum, and why. Exits 0 if quorate, 2 if not.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var time = await ReadAsync(context, daemon, cancellationToken);
@@ -27,13 +27,13 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum watch</c>.</summary>
     public static Command Watch(CliHost host)
     {
-        var count = new Option<long>("--count") { Description = "Stop after that many (0: never).", HelpName = "N" };
-        var command = new Command("watch", "Show the current verdict, then every later one, until interrupted. Exits 0 or 2 by the last one.") { count };
+        var count = new Option<long>("--count") { Description = "Stop after this many updates (0: never).", HelpName = "N" };
+        var command = new Command("watch", "Show the current quorum state and every change until interrupted. Exits 0 if the last state was quorate, 2 if not.") { count };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Within(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            await using var verdicts = new WatchStream<Quorum>(context, "waiting for the current verdict", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
+            await using var verdicts = new WatchStream<Quorum>(context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
             var last = await verdicts.ShowAsync(limit, "quorum", QuorumText.WriteFields, QuorumText.Line, cancellationToken);
             return last is { Quorate: true } ? ExitCode.Ok : ExitCode.NotQuorate;
         });
@@ -42,8 +42,8 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum set-expected</c>.</summary>
     public static Command SetExpected(CliHost host)
     {
-        var votes = new Argument<ulong>("VOTES") { Description = "Votes that count as all, at least those present." };
-        var command = new Command("set-expected", "Change the expected votes of the whole cluster, for example after nodes were taken out for good. Refused where a quorate cluster would cease to be.") { votes };
+        var votes = new Argument<ulong>("VOTES") { Description = "The new total of expected votes. Must be at least the number of votes present." };
+        var command = new Command("set-expected", "Change the cluster's expected votes, for example after removing nodes permanently. Rejected if a quorate cluster would lose quorum.") { votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var expected = Values.Within(votes.Name, parse.GetValue(votes), 1UL, ExpectedMax);
@@ -57,7 +57,7 @@ internal static class QuorumCommands
                     json.WriteNumber("expected", expected);
                     json.WriteNumber("needed", answer.VotesNeeded);
                 },
-                $"{expected} votes are expected now, {answer.VotesNeeded} are needed");
+                $"expected votes set to {expected}; quorum needs {answer.VotesNeeded}");
             return ExitCode.Ok;
         });
     }
@@ -65,9 +65,9 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum set-votes</c>.</summary>
     public static Command SetVotes(CliHost host)
     {
-        var node = new Argument<string>("NODE") { Description = "Name or id." };
-        var votes = new Argument<ulong>("VOTES") { Description = "From 0 to 1000000." };
-        var command = new Command("set-votes", "Change the votes of one node, in the whole cluster and in one place of the order.") { node, votes };
+        var node = new Argument<string>("NODE") { Description = "Node name or ID." };
+        var votes = new Argument<ulong>("VOTES") { Description = "The node's new number of votes, from 0 to 1000000." };
+        var command = new Command("set-votes", "Change the votes of one node. All members apply the change at the same position in the total order.") { node, votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var count = Values.Within(votes.Name, parse.GetValue(votes), 0UL, VotesMax);
@@ -84,7 +84,7 @@ internal static class QuorumCommands
                     json.WriteNumber("votes", count);
                     json.WriteNumber("expected", answer.VotesExpected);
                 },
-                $"{member.Name} has {count} {(count == 1 ? "vote" : "votes")} now, {answer.VotesExpected} are expected in all");
+                $"{member.Name} now has {count} {(count == 1 ? "vote" : "votes")}; expected votes: {answer.VotesExpected}");
             return ExitCode.Ok;
         });
     }
@@ -92,22 +92,22 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum cancel-wait-for-all</c>.</summary>
     public static Command CancelWaitForAll(CliHost host)
     {
-        var command = new Command("cancel-wait-for-all", "Stop waiting for nodes that were not seen since the start. Only when they are certainly down: if they run, there may be two clusters.");
+        var command = new Command("cancel-wait-for-all", "Stop waiting for nodes that have not been seen since startup. Use this only if they are certainly down; if they are running, it can cause a split brain.");
         return command.WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             await context.WithinTimeoutAsync(
-                "ending the wait for all",
+                "cancelling wait-for-all",
                 token => daemon.CallAsync("Ending the wait for all", call => daemon.Admin.CancelWaitForAllAsync(new CancelWaitForAllRequest(), call), token),
                 cancellationToken);
-            context.Answer(static json => json.WriteBoolean("cancelled", true), "nobody waits for missing nodes any more");
+            context.Answer(static json => json.WriteBoolean("cancelled", true), "wait-for-all cancelled; the cluster no longer waits for missing nodes");
             return ExitCode.Ok;
         });
     }
 
-    /// <summary>Reads the verdict, and for how long nobody else may act, within the time limit.</summary>
+    /// <summary>Reads the quorum state and the period in which no other partition can act, within the command's timeout.</summary>
     public static Task<ExclusiveTime> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
-        context.WithinTimeoutAsync("reading the quorum", daemon.GetExclusiveTimeAsync, cancellationToken);
+        context.WithinTimeoutAsync("reading the quorum state", daemon.GetExclusiveTimeAsync, cancellationToken);
 
     private static QuorumMember Find(IReadOnlyList<QuorumMember> members, string asked) =>
         members.FirstOrDefault(member => member.Name == asked)

@@ -5,25 +5,25 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>A verdict of quorum as a screen, as one line, or as JSON fields.</summary>
+/// <summary>Formats a quorum state as a screen, a single line or JSON.</summary>
 internal static class QuorumText
 {
-    /// <summary><c>QUORATE 3/3 votes (need 2): reason</c></summary>
+    /// <summary>Formats a quorum state as one line, such as <c>QUORATE 3/3 votes (need 2): reason</c>.</summary>
     public static string Line(Quorum quorum) =>
         $"{(quorum.Quorate ? "QUORATE" : "NOT QUORATE")} {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded}): {quorum.Reason}";
 
-    /// <summary>When this side may act while nobody else can (invariant I31), in words.</summary>
-    /// <param name="quorum">The verdict.</param>
-    /// <param name="left">What is left of the time; zero: it has run out.</param>
-    /// <param name="beginsIn">What is left until it begins; zero: it has begun.</param>
+    /// <summary>Describes the exclusive period, in which this partition has quorum and no node outside it can act (invariant I31).</summary>
+    /// <param name="quorum">The quorum state.</param>
+    /// <param name="left">The time until the period ends, or zero if it has expired.</param>
+    /// <param name="beginsIn">The time until the period begins, or zero if it has begun.</param>
     public static string Exclusive(Quorum quorum, TimeSpan left, TimeSpan beginsIn) =>
         !quorum.Quorate ? "not exclusive: there is no quorum"
-        : quorum.QuorateUntilNs == 0 ? "not exclusive at any time: another side may be quorate too (mode two-node, one node alone), or this daemon tells no times"
-        : left == TimeSpan.Zero ? "not exclusive: what this daemon knows of its ring has run out, others may have gone on without it"
-        : beginsIn > TimeSpan.Zero ? $"not exclusive for another {Age(beginsIn)}: who was in an earlier view may not know yet that it is over"
-        : $"exclusive: nobody outside this view may act for another {Age(left)}, renewed while the ring runs";
+        : quorum.QuorateUntilNs == 0 ? "never exclusive: another partition may also be quorate (a single node in two-node mode), or this daemon does not report lease times"
+        : left == TimeSpan.Zero ? "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it"
+        : beginsIn > TimeSpan.Zero ? $"not exclusive for another {Age(beginsIn)}: members of an earlier view may still hold a lease"
+        : $"exclusive: no node outside this view can act for another {Age(left)}, renewed while the ring is running";
 
-    /// <summary>Everything on one screen: who votes, who is there, and why that suffices or not.</summary>
+    /// <summary>Draws the quorum state, its reason, and each node's votes and presence.</summary>
     public static Screen Draw(ExclusiveTime time, Terminal terminal)
     {
         var quorum = time.Quorum;
@@ -41,9 +41,9 @@ internal static class QuorumText
         if (quorum.QuorateUntilNs != 0 || (quorum.Quorate && quorum.Flags.Contains("two-node")))
             screen.Line(new Span($" {symbols.Bar} {Exclusive(quorum, time.Left, time.BeginsIn)}"));
         if (quorum.Synchronizing)
-            screen.Line(new Span($" {symbols.Bar} the reports of the members of this view are still under way."));
+            screen.Line(new Span($" {symbols.Bar} still waiting for the quorum reports of this view's members."));
         if (quorum.Flags.Count > 0)
-            screen.Line(new Span($" {symbols.Bar} in force: {string.Join(", ", quorum.Flags)}"));
+            screen.Line(new Span($" {symbols.Bar} active flags: {string.Join(", ", quorum.Flags)}"));
         if (quorum.Witness is { } witness)
             screen.Line(new Span($" {symbols.Bar} {Sentence(witness)}", witness.Granted ? Tone.Normal : Tone.Warning));
         if (!quorum.Quorate)
@@ -61,7 +61,7 @@ internal static class QuorumText
         return screen;
     }
 
-    /// <summary>The fields, inside an open object.</summary>
+    /// <summary>Writes the fields of a quorum state into the current JSON object.</summary>
     public static void WriteFields(Utf8JsonWriter json, Quorum quorum)
     {
         json.WriteBoolean("quorate", quorum.Quorate);
@@ -71,7 +71,7 @@ internal static class QuorumText
         json.WriteString("reason", quorum.Reason);
         json.WriteString("mode", quorum.Mode);
         json.WriteArray("flags", quorum.Flags, json.WriteStringValue);
-        json.WriteObject("view", quorum.View, view => // null before the first view of a daemon
+        json.WriteObject("view", quorum.View, view => // Null before the daemon's first view.
         {
             json.WriteNumber("number", view.Number);
             json.WriteString("ring_id", view.Id);
@@ -85,7 +85,7 @@ internal static class QuorumText
         });
         json.WriteNumber("epoch", quorum.Epoch);
         json.WriteBoolean("synchronizing", quorum.Synchronizing);
-        json.WriteObject("witness", quorum.Witness, witness => // null when none is configured
+        json.WriteObject("witness", quorum.Witness, witness => // Null if no witness is configured.
         {
             json.WriteString("address", witness.Address);
             json.WriteString("algorithm", witness.Algorithm);
@@ -110,12 +110,12 @@ internal static class QuorumText
 
     private static string Sentence(WitnessState witness)
     {
-        var state = !witness.Connected ? "no session" : witness.Granted ? $"granted for {Durations.Age(witness.LeaseMs)}" : "not granted";
+        var state = !witness.Connected ? "not connected" : witness.Granted ? $"granted for {Durations.Age(witness.LeaseMs)}" : "not granted";
         var reason = witness.Reason.Length > 0 ? $": {witness.Reason}" : "";
         return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) {state}{reason}";
     }
 
     private static string Remedy(Quorum quorum) => quorum.Flags.Any(static flag => flag is "waiting-for-all" or "no-record")
         ? "mbr quorum cancel-wait-for-all, but only when the missing nodes are certainly down"
-        : "after repair nothing needs to be typed";
+        : "quorum returns automatically once the fault is fixed";
 }

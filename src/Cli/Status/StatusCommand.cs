@@ -7,28 +7,28 @@ using Membership.Client;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr status</c>: the cluster on one screen. Exit 2 when not quorate.</summary>
+/// <summary><c>mbr status</c>: shows the cluster status on one screen. Exits 2 if the partition has no quorum.</summary>
 internal static class StatusCommand
 {
-    /// <summary>How many of the latest events stay below a watched screen.</summary>
+    /// <summary>The number of recent events shown below the status in watch mode.</summary>
     public const int EventsKept = 10;
 
-    /// <summary>A watched screen is read again this often even without an event, so that it never shows a state that has passed.</summary>
+    /// <summary>How often watch mode re-reads the status even without an event, so that the screen does not go stale.</summary>
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Builds the command.</summary>
-    public static Command Create(CliHost host) => AddTo(new Command("status", "Show the cluster on one screen (the default command). Exits 2 when not quorate."), host);
+    /// <summary>Builds <c>mbr status</c>.</summary>
+    public static Command Create(CliHost host) => AddTo(new Command("status", "Show the cluster status on one screen (the default command). Exits 2 if there is no quorum."), host);
 
-    /// <summary>Gives a command the options and the action of <c>status</c>; the root command has them too.</summary>
+    /// <summary>Adds the options and the action of <c>status</c> to a command. The root command uses them too.</summary>
     public static Command AddTo(Command command, CliHost host)
     {
-        var watch = new Option<bool>("--watch", "-w") { Description = "Redraw on every view, verdict of quorum, step of a resource and problem; with --json write one status a line." };
+        var watch = new Option<bool>("--watch", "-w") { Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line." };
         command.Options.Add(watch);
         return command.WithDaemon(host, (context, parse, cancellationToken) =>
             parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : OnceAsync(context, cancellationToken));
     }
 
-    // One limit for all of it: whoever asks how things are is not kept waiting twice.
+    // One timeout covers the connection and both calls, so that the user never waits for several timeouts in a row.
     private static async Task<int> OnceAsync(CommandContext context, CancellationToken cancellationToken)
     {
         var started = context.Host.Time.GetTimestamp();
@@ -51,7 +51,7 @@ internal static class StatusCommand
         await using var daemon = await context.ConnectAsync(cancellationToken);
         await using var changes = new StatusEvents(context, daemon, cancellationToken);
         var quit = context.Host.Terminal.IsLive && !context.Host.InputIsRedirected && !context.Json
-            ? QuitAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // the end of the input ends the watch too
+            ? QuitAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // Closing the input also ends the watch.
             : Task.Delay(Timeout.InfiniteTimeSpan, context.Host.Time, cancellationToken);
         try
         {
@@ -71,7 +71,7 @@ internal static class StatusCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The operator ended the watch, as with the key.
+            // An interrupt ends the watch normally, like the q key.
         }
         return quorate ? ExitCode.Ok : ExitCode.NotQuorate;
     }
@@ -80,7 +80,7 @@ internal static class StatusCommand
     {
         while (await keys.ReadAsync(cancellationToken) is not ('q' or 'Q'))
         {
-            // Other keys mean nothing here.
+            // Ignore all other keys.
         }
     }
 

@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>What happens to a cluster, as lines in the order seen here: views, and verdicts of quorum and ways of resources where the daemon offers them.</summary>
+/// <summary>Merges a daemon's view, quorum and resource watches into one stream of text lines, in arrival order. The quorum and resource watches are optional.</summary>
 internal sealed class StatusEvents : IAsyncDisposable
 {
     private readonly CommandContext _context;
@@ -18,7 +18,7 @@ internal sealed class StatusEvents : IAsyncDisposable
     private Task<Quorum>? _verdict;
     private Task<ResourceTable>? _table;
 
-    /// <summary>Begins all watches.</summary>
+    /// <summary>Starts the view, quorum and resource watches.</summary>
     public StatusEvents(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         _context = context;
@@ -30,7 +30,7 @@ internal sealed class StatusEvents : IAsyncDisposable
         _table = _tables.NextAsync();
     }
 
-    /// <summary>The next line.</summary>
+    /// <summary>Waits for the next event and returns it as a line prefixed with the time of day.</summary>
     public async Task<string> NextAsync()
     {
         string? line;
@@ -65,7 +65,7 @@ internal sealed class StatusEvents : IAsyncDisposable
         await _tables.DisposeAsync();
     }
 
-    // A daemon without the service, or one that ends it: the views alone tell enough.
+    // Returns null if the daemon does not support an optional watch or has closed it. The view watch alone is sufficient.
     private static async Task<T?> OfferedAsync<T>(Task<T> pending) where T : class
     {
         try
@@ -78,10 +78,10 @@ internal sealed class StatusEvents : IAsyncDisposable
         }
     }
 
-    // The first table is what the screen shows already.
+    // Queues a line for each resource whose state changed. The first table is only the baseline, because the screen already shows it.
     private void AddWays(ResourceTable table)
     {
-        if (!table.Quorate) return;   // that has a line of its own, and of a new view its members are about to know more
+        if (!table.Quorate) return;   // Quorum loss has its own line, and a new view's members are about to exchange newer state.
         var text = new ResourceText(table);
         var phrases = table.Resources.ToDictionary(static resource => resource.Name, text.Phrase);
         if (_phrases is { } earlier)

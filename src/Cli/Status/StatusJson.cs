@@ -5,11 +5,11 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>The JSON form of a status. Scripts depend on the names; fields may be added, never changed.</summary>
-/// <param name="socket">Where the status came from, for errors.</param>
+/// <summary>Writes the cluster status as JSON. Scripts depend on the field names, so fields may be added but never changed.</summary>
+/// <param name="socket">The address of the queried daemon, for error messages.</param>
 internal sealed class StatusJson(string socket)
 {
-    /// <summary>The nodes as an array named <c>nodes</c>.</summary>
+    /// <summary>Writes the nodes as an array named <c>nodes</c>.</summary>
     public void WriteNodes(Utf8JsonWriter json, IEnumerable<NodeStatus> nodes) => json.WriteObjects("nodes", nodes, node =>
     {
         json.WriteNumber("id", node.Node);
@@ -24,7 +24,7 @@ internal sealed class StatusJson(string socket)
         json.WriteObjects("links", node.Links, link => WriteLinkFields(json, link));
     });
 
-    /// <summary>The fields of one link, inside an open object.</summary>
+    /// <summary>Writes the fields of one link into the current JSON object.</summary>
     public void WriteLinkFields(Utf8JsonWriter json, LinkStatus link)
     {
         json.WriteString("name", link.Name);
@@ -40,7 +40,7 @@ internal sealed class StatusJson(string socket)
             json.WriteNumber("last_heard_ms", link.LastHeardMs);
     }
 
-    /// <summary>The whole status, inside an open object.</summary>
+    /// <summary>Writes the complete status into the current JSON object.</summary>
     public void Write(Utf8JsonWriter json, GetStatusResponse status, ResourceTable resources)
     {
         json.WriteString("cluster", status.Cluster);
@@ -52,7 +52,7 @@ internal sealed class StatusJson(string socket)
         json.WriteString("version", status.Version);
         json.WriteNumber("uptime_ms", status.UptimeMs);
         json.WriteEndObject();
-        json.WriteObject("view", status.View, view => // null before the first view of a daemon
+        json.WriteObject("view", status.View, view => // Null before the daemon's first view.
         {
             json.WriteNumber("number", view.Number);
             json.WriteString("ring_id", view.Id);

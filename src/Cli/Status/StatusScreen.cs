@@ -5,21 +5,21 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Draws a status for people: one headline, what the next failure would take away, what is wrong, one row per configured node, one per resource.</summary>
-/// <param name="socket">Where the status came from, for errors.</param>
-/// <param name="terminal">What the output can show.</param>
+/// <summary>Draws the status screen: a headline, the impact of the next failure, the current problems, and tables of nodes and resources.</summary>
+/// <param name="socket">The address of the queried daemon, for error messages.</param>
+/// <param name="terminal">The display capabilities of the output.</param>
 internal sealed class StatusScreen(string socket, Terminal terminal)
 {
     private readonly Symbols _symbols = Symbols.Of(terminal);
 
-    /// <summary>Draws <paramref name="status"/>, read <paramref name="age"/> before <paramref name="now"/>.</summary>
+    /// <summary>Draws <paramref name="status"/>, which was read <paramref name="age"/> before <paramref name="now"/>.</summary>
     public Screen Draw(GetStatusResponse status, ResourceTable resources, TimeSpan age, DateTimeOffset now)
     {
         var screen = new Screen(terminal);
         Headline(screen, status, age);
         if (status.NextFailure.Length > 0) screen.Line(new Span($"   {status.NextFailure}"));
         new ProblemText(now).AddTo(screen, ProblemList.Of(status), ProblemText.ShownMax);
-        if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.KindOf(problem) == "fault-injection"))   // an older daemon does not list it
+        if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.KindOf(problem) == "fault-injection"))   // Older daemons do not report this as a problem.
             screen.Line(new Span($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", Tone.Warning));
         screen.Line();
         NodeTable(status, status.Nodes).WriteTo(screen);
@@ -27,7 +27,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         return screen;
     }
 
-    /// <summary>One row per node; link columns for every link any of them has.</summary>
+    /// <summary>Builds a table with one row per node and one column for each link that any node has.</summary>
     public Table NodeTable(GetStatusResponse status, IReadOnlyList<NodeStatus> nodes)
     {
         var links = nodes.SelectMany(static node => node.Links).Select(static link => link.Name)
@@ -38,7 +38,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         return table;
     }
 
-    /// <summary>A link in one cell: <c>up 0.2ms</c>, <c>down 14s</c>, <c>one-way</c>.</summary>
+    /// <summary>Formats a link's state as a table cell, such as <c>up 0.2ms</c>, <c>down 14s</c> or <c>one-way</c>.</summary>
     public Span LinkCell(LinkStatus link) => Words.Of(link.State, socket) switch
     {
         "up" => new Span(link.RttUs > 0 ? $"up {Milliseconds(link.RttUs)}ms" : "up", Tone.Good),
@@ -46,11 +46,11 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         var oneWay => new Span(oneWay, Tone.Warning),
     };
 
-    /// <summary>A round trip in milliseconds: one decimal, two below 0.1 ms.</summary>
+    /// <summary>Formats a round-trip time in milliseconds with one decimal place, or two below 0.1 ms.</summary>
     public static string Milliseconds(long microseconds) =>
         (microseconds / 1000.0).ToString(microseconds < 100 ? "0.00" : "0.0", CultureInfo.InvariantCulture);
 
-    /// <summary>The state of a node as a cell.</summary>
+    /// <summary>Formats a node's state as a table cell.</summary>
     public Span StateCell(NodeState state) => new(Words.Of(state, socket), state switch
     {
         NodeState.Member => Tone.Good,
@@ -92,7 +92,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         };
         foreach (var name in links)
             row.Add(node.Links.FirstOrDefault(link => link.Name == name) is { } link ? LinkCell(link) : new Span("-"));
-        row.Add(new Span(isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? Whole(rotation / 1000) : "-"));   // each node measures its own
+        row.Add(new Span(isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? Whole(rotation / 1000) : "-"));   // A node knows only its own token rotation time.
         row.Add(new Span(node.State == NodeState.Member ? Whole(node.Groups) : "-"));
         row.Add(new Span(isSelf ? "this node" : ""));
         return row;

@@ -4,14 +4,14 @@ using System.Text.Json;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr version</c>: what this program is.</summary>
+/// <summary><c>mbr version</c>: prints the version of mbr and of the .NET runtime.</summary>
 internal static class VersionCommand
 {
-    /// <summary>The version of this program.</summary>
+    /// <summary>The version of mbr, without build metadata.</summary>
     public static string Current { get; } =
         typeof(VersionCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0.0.0";
 
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr version</c>.</summary>
     public static Command Create(CliHost host)
     {
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };

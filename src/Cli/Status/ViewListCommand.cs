@@ -4,17 +4,17 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr view list</c>: the latest views this daemon still knows, oldest first, the current one last.</summary>
+/// <summary><c>mbr view list</c>: lists the recent membership views that the daemon retains, from the oldest to the current one.</summary>
 internal static class ViewListCommand
 {
-    /// <summary>Most views that can be asked for.</summary>
+    /// <summary>The largest value that <c>--count</c> accepts.</summary>
     public const int CountMax = 100_000;
 
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr view list</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var count = new Option<int>("--count") { Description = "At most that many.", HelpName = "N", DefaultValueFactory = static _ => 20 };
-        return new Command("list", "List the latest views this daemon still knows, oldest first.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var count = new Option<int>("--count") { Description = "The maximum number of views to list.", HelpName = "N", DefaultValueFactory = static _ => 20 };
+        return new Command("list", "List the recent membership views that this daemon retains, oldest first.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Within(parse, count, 1, CountMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -25,8 +25,8 @@ internal static class ViewListCommand
         });
     }
 
-    // Revision 0 asks for the current view, so the oldest that can be asked for is revision 2. Older than kept: the daemon
-    // says NOT_FOUND or OUT_OF_RANGE, and the current view is what there is.
+    // Watching after revision 0 returns the current view, so the oldest view that can be requested is revision 2. If the requested
+    // views are no longer retained, the daemon returns NOT_FOUND or OUT_OF_RANGE, and only the current view is listed.
     private static async Task<List<View>> ReadAsync(
         CommandContext context, MembershipClient daemon, View current, int limit, CancellationToken cancellationToken)
     {

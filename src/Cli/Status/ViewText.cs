@@ -3,10 +3,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>A view as one line of text or as JSON fields.</summary>
+/// <summary>Formats a membership view as a line of text or as JSON.</summary>
 internal static class ViewText
 {
-    /// <summary><c>view 43 (4.2b.9f3c51d0) members n4 n5, left n1 n2 n3</c></summary>
+    /// <summary>Formats a view as one line, such as <c>view 43 (4.2b.9f3c51d0) members n4 n5, left n1 n2 n3</c>.</summary>
     public static string Line(View view)
     {
         var kind = view.Transitional ? "transitional view" : "view";
@@ -18,11 +18,11 @@ internal static class ViewText
         return line;
     }
 
-    /// <summary>The names, or numbers where a name is missing.</summary>
+    /// <summary>Joins the members' names, using the node ID for a member without a name.</summary>
     public static string Names(IEnumerable<ViewMember> members) =>
         string.Join(' ', members.Select(static member => member.Name.Length > 0 ? member.Name : $"#{member.Node}"));
 
-    /// <summary>The fields of a view, inside an open object; the first seven are those of the event stream.</summary>
+    /// <summary>Writes the fields of a view into the current JSON object. The first seven fields match those of the event stream.</summary>
     public static void WriteFields(Utf8JsonWriter json, View view)
     {
         json.WriteString("kind", view.Transitional ? "transitional" : "regular");

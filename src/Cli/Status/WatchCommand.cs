@@ -6,14 +6,14 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary><c>mbr watch</c>: the current view, then every later one and each problem that comes or goes, a line each, until interrupted.</summary>
+/// <summary><c>mbr watch</c>: prints the current view, then one line for each new view and each problem that appears or is resolved, until interrupted.</summary>
 internal static class WatchCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr watch</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var count = new Option<long>("--count") { Description = "Stop after that many views (0: never).", HelpName = "N" };
-        return new Command("watch", "Show the current view, then every later one and each problem that comes or goes, until interrupted. With --json the views alone: mbr status --watch --json has the problems too.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var count = new Option<long>("--count") { Description = "Stop after this many views (0: never).", HelpName = "N" };
+        return new Command("watch", "Show the current view, then each new view and each new or resolved problem, until interrupted. With --json, only views are shown; use mbr status --watch --json to include problems.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Within(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -45,7 +45,7 @@ internal static class WatchCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // What was shown remains.
+            // An interrupt is the normal way to end a watch.
         }
     }
 

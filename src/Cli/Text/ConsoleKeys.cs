@@ -2,13 +2,13 @@ using System.Threading.Channels;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Single keys that somebody presses at the terminal of this process.</summary>
+/// <summary>Reads single key presses from the process's terminal.</summary>
 internal static class ConsoleKeys
 {
-    /// <summary>Reads keys from the console on a thread of its own (reading cannot be cancelled) until the process ends.</summary>
+    /// <summary>Starts reading keys until the process exits. Uses a dedicated background thread, because a console read cannot be cancelled.</summary>
     public static ChannelReader<char> Read()
     {
-        var keys = Channel.CreateUnbounded<char>(); // as many as a person presses
+        var keys = Channel.CreateUnbounded<char>(); // Typing speed limits its growth.
         var thread = new Thread(() =>
         {
             try
@@ -17,7 +17,7 @@ internal static class ConsoleKeys
             }
             catch (InvalidOperationException closed)
             {
-                keys.Writer.Complete(closed); // the terminal went away
+                keys.Writer.Complete(closed); // The terminal was closed.
             }
         })
         {

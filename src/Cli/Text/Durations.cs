@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Durations and sizes as people write and read them.</summary>
+/// <summary>Parses and formats human-readable durations and sizes.</summary>
 internal static partial class Durations
 {
     private static readonly Dictionary<string, long> Times = new()
@@ -20,12 +20,12 @@ internal static partial class Durations
 
     private static readonly Dictionary<string, long> Sizes = new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
 
-    /// <summary>Reads <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c>, <c>1w</c>; a number alone counts seconds.</summary>
+    /// <summary>Parses a duration such as <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c> or <c>1w</c>. A number without a unit means seconds.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = TimeSpan.Zero;
         var parts = PartStart().Split(text);
-        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;   // 1h30 does not mean 1 hour and 30 seconds
+        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;   // Reject "1h30" rather than read it as 1 hour and 30 seconds.
         var total = 0L;
         foreach (var part in parts)
         {
@@ -40,7 +40,7 @@ internal static partial class Durations
     [GeneratedRegex("(?<=[a-z])(?=[0-9])")]
     private static partial Regex PartStart();
 
-    /// <summary>Reads <c>64</c>, <c>16KiB</c>, <c>1MiB</c>, <c>10kB</c>, <c>1MB</c> as bytes.</summary>
+    /// <summary>Parses a size such as <c>64</c>, <c>16KiB</c>, <c>1MiB</c>, <c>10kB</c> or <c>1MB</c> into bytes.</summary>
     public static bool TryParseSize(string text, out long bytes) => TryRead(text, NumberStyles.None, Sizes, out bytes);
 
     private static bool TryRead(string text, NumberStyles style, Dictionary<string, long> units, out long value)
@@ -52,12 +52,12 @@ internal static partial class Durations
         return true;
     }
 
-    /// <summary>A time limit as it was meant: <c>500ms</c>, <c>3s</c>.</summary>
+    /// <summary>Formats a timeout as a user would write it, such as <c>500ms</c> or <c>3s</c>.</summary>
     public static string Format(TimeSpan duration) => duration.TotalSeconds < 1 && duration.TotalSeconds > 0
         ? string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds:0.###}ms")
         : string.Create(CultureInfo.InvariantCulture, $"{duration.TotalSeconds:0.###}s");
 
-    /// <summary>An age in at most two units, short enough for a column: <c>0.2s</c>, <c>14s</c>, <c>5m10s</c>, <c>3h12m</c>, <c>2d4h</c>.</summary>
+    /// <summary>Formats an elapsed time in at most two units to fit a table column, such as <c>0.2s</c>, <c>14s</c>, <c>5m10s</c>, <c>3h12m</c> or <c>2d4h</c>.</summary>
     public static string Age(long milliseconds)
     {
         var age = TimeSpan.FromMilliseconds(Math.Max(0, milliseconds));

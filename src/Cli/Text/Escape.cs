@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Makes text from outside harmless: what could move the cursor, recolour or reorder a line is shown as \xHH or \uHHHH.</summary>
+/// <summary>Makes untrusted text safe for a terminal. Characters that could move the cursor, change colours or reorder a line are shown as \xHH or \uHHHH.</summary>
 internal static class Escape
 {
-    /// <summary>The text with every control, format, surrogate-half and line-separating character made visible.</summary>
+    /// <summary>Escapes all control, format, line-separator, private-use and unassigned characters, and unpaired surrogates.</summary>
     public static string ForTerminal(string text)
     {
         var clean = true;
@@ -28,7 +28,7 @@ internal static class Escape
         return escaped.ToString();
     }
 
-    // U+FFFD is what a lone surrogate enumerates as.
+    // EnumerateRunes returns U+FFFD for an unpaired surrogate.
     private static bool IsHostile(Rune rune) => rune.Value == 0xfffd || Rune.GetUnicodeCategory(rune) is
         UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or
         UnicodeCategory.ParagraphSeparator or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned;

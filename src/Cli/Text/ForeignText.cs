@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Text as editors of any system save it: a mark of its encoding at the beginning, lines that end with LF, CR or both. What no program could be given is replaced.</summary>
+/// <summary>Decodes text files saved on any operating system. Honours a byte order mark, converts CR and CRLF to LF, and replaces NUL characters, which cannot be passed to a program.</summary>
 internal static class ForeignText
 {
-    /// <summary>The text; UTF-8 without a mark.</summary>
+    /// <summary>Decodes and normalizes the bytes of a text file. Assumes UTF-8 if there is no byte order mark.</summary>
     public static string Decode(byte[] bytes)
     {
         using var reader = new StreamReader(new MemoryStream(bytes), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);

@@ -4,13 +4,13 @@ using System.Text.Json;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Hand-written JSON: no reflection, so the program starts fast; names are snake_case, numbers are numbers.</summary>
+/// <summary>Helpers that write JSON without reflection, to keep startup fast. Field names are snake_case, and numeric values are JSON numbers.</summary>
 internal static class JsonText
 {
-    /// <summary>Text stays readable; quotes, backslashes and control characters are escaped.</summary>
+    /// <summary>Writer options that keep text readable: quotes, backslashes and control characters are escaped, but HTML and ordinary non-ASCII characters are not.</summary>
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>One object on one line.</summary>
+    /// <summary>Returns one JSON object as a single line.</summary>
     public static string Object(Action<Utf8JsonWriter> members)
     {
         using var buffer = new MemoryStream();
@@ -23,7 +23,7 @@ internal static class JsonText
         return Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
     }
 
-    /// <summary>An array of values, each written by <paramref name="write"/>.</summary>
+    /// <summary>Writes a named array, calling <paramref name="write"/> for each value.</summary>
     public static void WriteArray<T>(this Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> write)
     {
         json.WriteStartArray(name);
@@ -32,7 +32,7 @@ internal static class JsonText
         json.WriteEndArray();
     }
 
-    /// <summary>An array of objects, whose members are written by <paramref name="members"/>.</summary>
+    /// <summary>Writes a named array of objects, calling <paramref name="members"/> to write the fields of each.</summary>
     public static void WriteObjects<T>(this Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> members) =>
         json.WriteArray(name, items, item =>
         {
@@ -41,7 +41,7 @@ internal static class JsonText
             json.WriteEndObject();
         });
 
-    /// <summary>An object, or null where there is none.</summary>
+    /// <summary>Writes a named object, or JSON null if the item is null.</summary>
     public static void WriteObject<T>(this Utf8JsonWriter json, string name, T? item, Action<T> members) where T : class
     {
         if (item is null)

@@ -4,28 +4,28 @@ using System.Text.Json;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Collects lines of text or JSON as bytes and writes them in large pieces; made for hundreds of thousands of lines a second.</summary>
-/// <remarks>The owner flushes when nothing more is at hand, so that a line is never held back while the stream is idle.</remarks>
+/// <summary>Buffers lines of text or JSON and writes them in large batches. Designed for hundreds of thousands of lines per second.</summary>
+/// <remarks>The caller must flush whenever its input is idle, so that no line is delayed.</remarks>
 internal sealed class LineBuffer : IDisposable
 {
-    /// <summary>Above this many bytes the lines are written although more is at hand.</summary>
+    /// <summary>The buffer size in bytes at which the caller should flush, even if more input is ready.</summary>
     public const int FlushBytes = 64 * 1024;
 
     private readonly Stream _output;
     private readonly ArrayBufferWriter<byte> _bytes = new(FlushBytes + 4096);
     private readonly Utf8JsonWriter _json;
 
-    /// <summary>Lines for <paramref name="output"/>.</summary>
+    /// <summary>Creates a buffer that writes to <paramref name="output"/>.</summary>
     public LineBuffer(Stream output)
     {
         _output = output;
         _json = new Utf8JsonWriter(_bytes, JsonText.Options);
     }
 
-    /// <summary>True when enough is collected to be worth a write.</summary>
+    /// <summary>True if the buffer has reached <see cref="FlushBytes"/> and should be flushed.</summary>
     public bool IsFull => _bytes.WrittenCount >= FlushBytes;
 
-    /// <summary>Begins a line that is one object of JSON; <see cref="EndEvent"/> ends it.</summary>
+    /// <summary>Starts a line that holds one JSON event object. Call <see cref="EndEvent"/> to finish it.</summary>
     public Utf8JsonWriter BeginEvent(string kind)
     {
         _json.WriteStartObject();
@@ -33,7 +33,7 @@ internal sealed class LineBuffer : IDisposable
         return _json;
     }
 
-    /// <summary>Ends the object and its line.</summary>
+    /// <summary>Closes the JSON event object and ends its line.</summary>
     public void EndEvent()
     {
         _json.WriteEndObject();
@@ -42,16 +42,16 @@ internal sealed class LineBuffer : IDisposable
         _bytes.Write("\n"u8);
     }
 
-    /// <summary>Adds a line for people.</summary>
+    /// <summary>Adds a line of text, escaped for the terminal.</summary>
     public void Text(string line) => _bytes.Write(Encoding.UTF8.GetBytes(Escape.ForTerminal(line) + "\n"));
 
-    /// <summary>Writes out what is collected.</summary>
+    /// <summary>Writes the buffered lines to the output.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
         if (_bytes.WrittenCount == 0)
             return;
         var collected = _bytes.WrittenMemory;
-        _bytes.ResetWrittenCount(); // nobody adds lines before they are written
+        _bytes.ResetWrittenCount(); // Safe because no lines are added until the write completes.
         await _output.WriteAsync(collected, cancellationToken);
         await _output.FlushAsync(cancellationToken);
     }

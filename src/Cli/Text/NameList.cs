@@ -1,12 +1,12 @@
 namespace Membership.Cli.Text;
 
-/// <summary>Names in a sentence.</summary>
+/// <summary>Formats a list of names for use in a message.</summary>
 internal static class NameList
 {
-    /// <summary>Names that are listed; the rest is counted.</summary>
+    /// <summary>The maximum number of names listed. The rest are only counted.</summary>
     public const int Max = 6;
 
-    /// <summary><c>n1 n2 and 4 more</c></summary>
+    /// <summary>Joins names with spaces and abbreviates a long list, as in <c>n1 n2 and 4 more</c>.</summary>
     public static string Of(IReadOnlyList<string> names) =>
         string.Join(' ', names.Take(Max)) + (names.Count > Max ? $" and {names.Count - Max} more" : "");
 }

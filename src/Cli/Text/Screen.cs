@@ -4,32 +4,32 @@ using Spectre.Console.Rendering;
 
 namespace Membership.Cli.Text;
 
-/// <summary>What a piece of text means; colour only supports the word.</summary>
+/// <summary>The semantic style of a piece of text, which selects its colour. The text must also be clear without colour.</summary>
 internal enum Tone
 {
-    /// <summary>Ordinary.</summary>
+    /// <summary>Ordinary text, in the default colour.</summary>
     Normal,
 
-    /// <summary>As it should be.</summary>
+    /// <summary>A healthy state.</summary>
     Good,
 
-    /// <summary>Something is missing.</summary>
+    /// <summary>A degraded state.</summary>
     Warning,
 
-    /// <summary>Broken.</summary>
+    /// <summary>A failed state.</summary>
     Bad,
 
     /// <summary>Headings and less important text.</summary>
     Dim,
 }
 
-/// <summary>A piece of text with its meaning. Text from outside is escaped here, and only here.</summary>
+/// <summary>A piece of styled text. All untrusted text on a screen is escaped here and nowhere else.</summary>
 internal readonly record struct Span
 {
-    /// <summary>Escapes and keeps <paramref name="text"/>.</summary>
-    /// <param name="text">From anywhere.</param>
-    /// <param name="tone">What it means.</param>
-    /// <param name="isWhole">It is never broken between its words: a command is copied whole.</param>
+    /// <summary>Creates a span from <paramref name="text"/>, escaping it for the terminal.</summary>
+    /// <param name="text">The text, which may be untrusted.</param>
+    /// <param name="tone">The semantic style of the text.</param>
+    /// <param name="isWhole">True to prevent line wrapping inside the span, so that a command can be copied in one piece.</param>
     public Span(string text, Tone tone = Tone.Normal, bool isWhole = false)
     {
         Text = Escape.ForTerminal(text);
@@ -37,38 +37,38 @@ internal readonly record struct Span
         IsWhole = isWhole;
     }
 
-    /// <summary>Harmless text.</summary>
+    /// <summary>The escaped text.</summary>
     public string Text { get; }
 
-    /// <summary>What it means.</summary>
+    /// <summary>The semantic style of the text.</summary>
     public Tone Tone { get; }
 
-    /// <summary>It stays on one line.</summary>
+    /// <summary>Whether the span must stay on one line.</summary>
     public bool IsWhole { get; }
 
-    /// <summary>How many cells of a terminal it takes.</summary>
+    /// <summary>The display width in terminal cells.</summary>
     public int Width => System.Text.Ascii.IsValid(Text) ? Text.Length : new Segment(Text).CellCount();
 }
 
-/// <summary>Lines of text to be drawn at once, fitted to a terminal.</summary>
-/// <param name="terminal">What the output can show.</param>
+/// <summary>Collects lines of styled text, fits them to the terminal and writes them in one pass.</summary>
+/// <param name="terminal">The display capabilities of the output.</param>
 internal sealed class Screen(Terminal terminal)
 {
     private readonly List<IReadOnlyList<Span>> _lines = [];
 
-    /// <summary>What the output can show.</summary>
+    /// <summary>The display capabilities of the output.</summary>
     public Terminal Terminal { get; } = terminal;
 
-    /// <summary>How many lines there are.</summary>
+    /// <summary>The number of lines added so far, after wrapping.</summary>
     public int Height => _lines.Count;
 
-    /// <summary>Adds a line. What is wider than the terminal goes on below, broken between words.</summary>
+    /// <summary>Adds a line, wrapping it between words if it is wider than the terminal.</summary>
     public void Line(params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans));
 
-    /// <summary>Adds a line whose continuation stands below the text behind its first <paramref name="indent"/> cells, where the terminal has room for that.</summary>
+    /// <summary>Adds a line whose continuation lines are indented by <paramref name="indent"/> cells, if the terminal is wide enough for that.</summary>
     public void Line(int indent, params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new Span(new string(' ', indent)) : null));
 
-    /// <summary>Adds the latest of many lines, oldest first: as many as the terminal shows below what is there, with <paramref name="below"/> more lines left free.</summary>
+    /// <summary>Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="below"/> rows free at the bottom.</summary>
     public void Latest(IEnumerable<IReadOnlyList<Span>> lines, int below)
     {
         var at = Height;
@@ -79,7 +79,7 @@ internal sealed class Screen(Terminal terminal)
         }
     }
 
-    /// <summary>Adds another screen below. Where the terminal is too low for both, the last lines of this one give way.</summary>
+    /// <summary>Appends another screen. If both do not fit on the terminal, the last lines of this screen are dropped.</summary>
     public void Below(Screen other)
     {
         var room = Math.Max(0, Terminal.Height - other.Height);
@@ -87,7 +87,7 @@ internal sealed class Screen(Terminal terminal)
         _lines.AddRange(other._lines);
     }
 
-    /// <summary>Adds a line whose parts are dropped from the right while it does not fit; the first part always stays.</summary>
+    /// <summary>Adds a line, dropping parts from the right until it fits. The first part is always kept.</summary>
     public void Fitted(params IReadOnlyList<IReadOnlyList<Span>> parts)
     {
         var kept = parts.Count;
@@ -96,7 +96,7 @@ internal sealed class Screen(Terminal terminal)
         Line([.. parts.Take(kept).SelectMany(static part => part)]);
     }
 
-    /// <summary>Draws everything, with colour where the terminal has it.</summary>
+    /// <summary>Writes all lines, in colour if the terminal supports it.</summary>
     public void WriteTo(TextWriter writer)
     {
         if (!Terminal.HasColour)
@@ -111,7 +111,7 @@ internal sealed class Screen(Terminal terminal)
             Interactive = InteractionSupport.No,
             Out = new AnsiConsoleOutput(writer),
         });
-        console.Profile.Width = Terminal.UnlimitedWidth; // lines are fitted already
+        console.Profile.Width = Terminal.UnlimitedWidth; // The lines are already wrapped.
         foreach (var line in _lines)
         {
             foreach (var span in line)
@@ -120,7 +120,7 @@ internal sealed class Screen(Terminal terminal)
         }
     }
 
-    /// <summary>The text alone.</summary>
+    /// <summary>Returns all lines as plain text, without colour.</summary>
     public override string ToString()
     {
         var text = new StringBuilder();
@@ -131,7 +131,7 @@ internal sealed class Screen(Terminal terminal)
 
     private List<IReadOnlyList<Span>> Wrap(IReadOnlyList<Span> spans, Span? below = null)
     {
-        // Blanks at the end could begin another line.
+        // Trim trailing spaces, which could otherwise wrap onto an extra line.
         var whole = spans.ToList();
         while (whole.Count > 0 && string.IsNullOrWhiteSpace(whole[^1].Text)) whole.RemoveAt(whole.Count - 1);
         if (whole.Count > 0) whole[^1] = new Span(whole[^1].Text.TrimEnd(), whole[^1].Tone, whole[^1].IsWhole);
@@ -144,7 +144,7 @@ internal sealed class Screen(Terminal terminal)
         {
             if (string.IsNullOrWhiteSpace(piece.Text))
             {
-                blanks += piece.Width;   // written when a word follows on the same line
+                blanks += piece.Width;   // Written only if a word follows on the same line.
                 continue;
             }
             if (width + blanks + piece.Width > Terminal.Width && width > lead.Width)
@@ -160,11 +160,11 @@ internal sealed class Screen(Terminal terminal)
         return lines;
     }
 
-    // What stands before the first word, for the lines below: a bar goes on, any other sign leaves its room.
+    // Builds the prefix of continuation lines from the symbols before the first word. A vertical bar is repeated; other symbols become spaces.
     private static Span Lead(Span first) =>
         new(string.Concat(first.Text.TakeWhile(static sign => !char.IsLetterOrDigit(sign)).Select(static sign => sign is '│' or '|' ? sign : ' ')), first.Tone);
 
-    // Words and the blanks between them, each with the tone of the whole.
+    // Splits a span into words and runs of spaces, each with the span's tone.
     private static IEnumerable<Span> Pieces(Span span)
     {
         if (span.IsWhole) yield return span;
@@ -176,14 +176,14 @@ internal sealed class Screen(Terminal terminal)
         }
     }
 
-    // Text would be wrapped and measured again by Spectre's own widgets; a segment is drawn as it is.
+    // Spectre's own widgets would measure and wrap the text again, whereas a raw segment is drawn unchanged.
     private sealed class Segments(Span span) : IRenderable
     {
         public Measurement Measure(RenderOptions options, int maxWidth) => new(span.Width, span.Width);
 
         public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new Segment(span.Text, StyleOf(span.Tone))];
 
-        // Of the fixed palette of 256: what a terminal calls yellow cannot be read on white, and these can on white and on black.
+        // Uses the fixed 256-colour palette. A terminal's standard yellow is unreadable on white, but these colours work on white and on black.
         private static Style StyleOf(Tone tone) => tone switch
         {
             Tone.Good => new Style(Color.FromInt32(28)),

@@ -3,10 +3,10 @@ using Membership.Keeper;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Standard output by the system's own write call.</summary>
+/// <summary>A stream that writes to standard output directly with the write(2) system call.</summary>
 /// <remarks>
-/// Console streams of .NET take a closed pipe for success: <c>mbr ring tail | head</c> would go on for ever. File streams keep a
-/// position of their own and would overwrite what others write into the same file. This one does neither.
+/// .NET console streams ignore a closed pipe, so <c>mbr ring tail | head</c> would run forever. File streams track their own position
+/// and would overwrite what other processes write to the same file. This stream avoids both problems.
 /// </remarks>
 internal sealed unsafe class StandardOutput : Stream
 {
@@ -31,7 +31,7 @@ internal sealed unsafe class StandardOutput : Stream
 
     public override void Flush()
     {
-        // nothing is kept back
+        // Writes are unbuffered, so there is nothing to flush.
     }
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
@@ -57,13 +57,13 @@ internal sealed unsafe class StandardOutput : Stream
 
     public override void SetLength(long value) => throw new NotSupportedException("standard output has no length");
 
-    // Somebody who shares the terminal or pipe made it non-blocking.
+    // Waits until the descriptor is writable. Needed when another process that shares the terminal or pipe has made it non-blocking.
     private static void WaitForRoom()
     {
         var wait = new Posix.PollEntry { Descriptor = Descriptor, Events = PollOut };
-        _ = Posix.Poll(&wait, 1, -1); // interrupted or not, the next write tells
+        _ = Posix.Poll(&wait, 1, -1); // Ignore the result; the next write reports any error.
     }
 }
 
-/// <summary>What read the output has ended; as with every filter, the command ends without a word.</summary>
-internal sealed class BrokenPipeException() : IOException("what read the output has ended");
+/// <summary>Thrown when the reader of standard output has closed the pipe. Like other Unix filters, the command then exits silently.</summary>
+internal sealed class BrokenPipeException() : IOException("the reader of the output closed the pipe");

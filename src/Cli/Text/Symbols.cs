@@ -1,9 +1,9 @@
 namespace Membership.Cli.Text;
 
-/// <summary>Signs used on screens, with their ASCII fall-back.</summary>
+/// <summary>The symbols used on screens, in Unicode or as an ASCII fallback.</summary>
 internal sealed record Symbols(string Dot, string Triangle, string Cross, string Bar, string Corner, string Separator, string Micro)
 {
-    /// <summary>The signs a terminal can show.</summary>
+    /// <summary>Returns the symbols that the terminal can display.</summary>
     public static Symbols Of(Terminal terminal) => terminal.HasUnicode
         ? new Symbols("●", "▲", "✖", "│", "└", "·", "µs")
         : new Symbols("*", "!", "x", "|", "`-", "-", "us");

@@ -1,7 +1,7 @@
 namespace Membership.Cli.Text;
 
-/// <summary>A table without lines. Columns are as wide as their widest cell; on a narrow terminal they are dropped from the right.</summary>
-/// <param name="headings">One per column.</param>
+/// <summary>A text table without borders. Each column is as wide as its widest cell. On a narrow terminal, columns are dropped from the right.</summary>
+/// <param name="headings">The column headings.</param>
 internal sealed class Table(params IReadOnlyList<string> headings)
 {
     private const string Indent = " ";
@@ -9,10 +9,10 @@ internal sealed class Table(params IReadOnlyList<string> headings)
 
     private readonly List<IReadOnlyList<Span>> _rows = [];
 
-    /// <summary>Adds a row; missing cells at the end are empty.</summary>
+    /// <summary>Adds a row. Missing trailing cells are left empty.</summary>
     public void Row(params IReadOnlyList<Span> cells) => _rows.Add(cells);
 
-    /// <summary>A screen with nothing but the table.</summary>
+    /// <summary>Creates a screen that contains only this table.</summary>
     public Screen ToScreen(Terminal terminal)
     {
         var screen = new Screen(terminal);

@@ -1,32 +1,32 @@
 namespace Membership.Cli.Text;
 
-/// <summary>What the output can show: its width in cells, colour, live redrawing and characters beyond ASCII.</summary>
+/// <summary>The display capabilities of the output: width in cells, live redrawing, colour and Unicode.</summary>
 internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool HasUnicode)
 {
-    /// <summary>Width of an output whose width is unknown: nothing is dropped when output goes to a file or pipe.</summary>
+    /// <summary>The width assumed when it is unknown. It is large so that no columns are dropped in a file or pipe.</summary>
     public const int UnlimitedWidth = 10_000;
 
-    /// <summary>Below this many cells a screen is drawn as if it had them; a terminal that narrow wraps.</summary>
+    /// <summary>The minimum layout width in cells. A narrower terminal wraps the lines itself.</summary>
     public const int WidthMin = 20;
 
-    /// <summary>How many lines stay in sight when the cursor stands below them; a file has room for all.</summary>
+    /// <summary>The number of visible rows, excluding the cursor's row. Unlimited for a file or pipe.</summary>
     public int Height { get; init; } = int.MaxValue;
 
-    /// <summary>A file, a pipe or a test: no colour, no redrawing, every column, UTF-8.</summary>
+    /// <summary>The capabilities of a file, a pipe or a test: unlimited width and UTF-8, without colour or redrawing.</summary>
     public static Terminal Plain { get; } = new(UnlimitedWidth, IsLive: false, HasColour: false, HasUnicode: true);
 
-    /// <summary>What standard output of this process is.</summary>
+    /// <summary>Detects the capabilities of this process's standard output.</summary>
     public static Terminal OfThisProcess(Func<string, string?> environment)
     {
         var terminal = Of(Console.IsOutputRedirected, UnlimitedWidth, environment);
         return Console.IsOutputRedirected ? terminal : terminal.Resized();
     }
 
-    /// <summary>The same with the size that the window of this process has now.</summary>
+    /// <summary>Returns a copy with the current size of the terminal window.</summary>
     public Terminal Resized() =>
         this with { Width = Math.Max(Size(static () => Console.WindowWidth) ?? UnlimitedWidth, WidthMin), Height = Size(static () => Console.WindowHeight) - 1 ?? int.MaxValue };
 
-    /// <summary>Decides from the facts: redirected or not, width, and TERM, NO_COLOR, LC_ALL, LC_CTYPE, LANG.</summary>
+    /// <summary>Derives the capabilities from the redirection state, the width and the variables TERM, NO_COLOR, LC_ALL, LC_CTYPE and LANG.</summary>
     public static Terminal Of(bool redirected, int width, Func<string, string?> environment)
     {
         var dumb = environment("TERM") is null or "" or "dumb";
@@ -43,7 +43,7 @@ internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool Has
         return false;
     }
 
-    // Null: a terminal that does not tell its size.
+    // Returns null if the terminal does not report its size.
     private static int? Size(Func<int> ask)
     {
         try

@@ -5,10 +5,10 @@ using Membership.V1;
 
 namespace Membership.Cli.WhatIf;
 
-/// <summary>Two pictures of the cluster side by side. Machines stand at the same place in both; a state has a shape of its own beside its colour.</summary>
-/// <param name="now">The resources as they are.</param>
-/// <param name="then">What would become of them.</param>
-/// <param name="title">What is supposed.</param>
+/// <summary>Draws an SVG diagram of the cluster before and after a simulated scenario, side by side. Nodes have the same position in both halves, and states differ in shape as well as colour.</summary>
+/// <param name="now">The current resource table.</param>
+/// <param name="then">The result of the simulation.</param>
+/// <param name="title">The description of the scenario.</param>
 internal sealed class BeforeAndAfter(ResourceTable now, SimulateResponse then, string title)
 {
     private const int Wide = 150;
@@ -18,7 +18,7 @@ internal sealed class BeforeAndAfter(ResourceTable now, SimulateResponse then, s
 
     private readonly StringBuilder _svg = new();
 
-    /// <summary>The file.</summary>
+    /// <summary>Returns the SVG document.</summary>
     public string Draw()
     {
         var after = then.Resources ?? new ResourceTable { Nodes = { now.Nodes } };
@@ -52,7 +52,7 @@ internal sealed class BeforeAndAfter(ResourceTable now, SimulateResponse then, s
         }
 
         var nowhere = table.Resources.Where(static resource => resource.Owner == 0).Select(static resource => resource.Name).ToList();
-        if (nowhere.Count > 0) Text(left + Gap, height - 14, $"Runs nowhere: {string.Join(", ", nowhere)}", "fill=\"#a81c12\"");
+        if (nowhere.Count > 0) Text(left + Gap, height - 14, $"Not running: {string.Join(", ", nowhere)}", "fill=\"#a81c12\"");
     }
 
     private bool IsNew(ResourceStatus resource) => now.Resources.FirstOrDefault(each => each.Name == resource.Name)?.Owner != resource.Owner;

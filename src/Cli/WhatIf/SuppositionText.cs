@@ -4,17 +4,17 @@ using Membership.V1;
 
 namespace Membership.Cli.WhatIf;
 
-/// <summary>One thing that somebody supposes, in words.</summary>
-/// <param name="Question">For the daemon.</param>
-/// <param name="Title">A part of a sentence: <c>n1 loses power</c>.</param>
-/// <param name="Command">What does it; null: nobody wants to.</param>
-/// <param name="Undo">What undoes it; null: nothing to type does.</param>
+/// <summary>One hypothetical event of <c>mbr whatif</c>, such as a power loss or a resource move, with the texts that describe it.</summary>
+/// <param name="Question">The event as sent to the daemon's simulation.</param>
+/// <param name="Title">A clause that describes the event, such as <c>n1 loses power</c>.</param>
+/// <param name="Command">The command that performs the event, or null if it is not an operator action.</param>
+/// <param name="Undo">The command that reverts the event, or null if there is none.</param>
 internal sealed record SuppositionText(Supposition Question, string Title, string? Command = null, string? Undo = null)
 {
-    /// <summary>As in the help and in errors.</summary>
+    /// <summary>The accepted event syntax, as shown in help and error messages.</summary>
     public const string Forms = "power NODE, cable NODE/LINK, back NODE, witness, standby NODE, online NODE, move RESOURCE [NODE], stop RESOURCE, start RESOURCE or file NEW.yaml";
 
-    /// <summary>Reads all of a command line; a comma stands between two.</summary>
+    /// <summary>Parses the comma-separated events of a command line.</summary>
     public static IReadOnlyList<SuppositionText> ReadAll(IReadOnlyList<string> words, ResourceTable table) =>
         [.. string.Join(' ', words).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(each => Read(each, table))];
 
@@ -25,16 +25,16 @@ internal sealed record SuppositionText(Supposition Question, string Title, strin
         {
             ["power", var node] => Of(Node(node), static found => new Supposition { Power = found.Node }, static name => $"{name} loses power"),
             ["back", var node] => Of(Node(node), static found => new Supposition { Back = found.Node }, static name => $"{name} comes back"),
-            ["cable", var cable] when cable.Split('/') is [var node, var link] => Of(Node(node), found => new Supposition { Cable = new SupposedCable { Node = found.Node, Link = link.ToUpperInvariant() } }, name => $"cable {link.ToUpperInvariant()} of {name} breaks"),
+            ["cable", var cable] when cable.Split('/') is [var node, var link] => Of(Node(node), found => new Supposition { Cable = new SupposedCable { Node = found.Node, Link = link.ToUpperInvariant() } }, name => $"link {link.ToUpperInvariant()} of {name} fails"),
             ["witness"] => new SuppositionText(new Supposition { Witness = true }, "the witness is lost"),
             ["standby", var node] => Standby(Node(node), isOn: true),
             ["online", var node] => Standby(Node(node), isOn: false),
-            ["move", var name] => Act(name, ResourceAction.Move, "goes where it is best", $"mbr resource move {name}", null),
+            ["move", var name] => Act(name, ResourceAction.Move, "moves to its best node", $"mbr resource move {name}", null),
             ["move", var name, var node] => Move(Resource(name), Node(node)),
             ["stop", var name] => Act(Resource(name).Name, ResourceAction.Stop, "is stopped", $"mbr resource stop {name}", $"mbr resource start {name}"),
-            ["start", var name] => Act(Resource(name).Name, ResourceAction.Start, "may run again", $"mbr resource start {name}", $"mbr resource stop {name}"),
+            ["start", var name] => Act(Resource(name).Name, ResourceAction.Start, "is started", $"mbr resource start {name}", $"mbr resource stop {name}"),
             ["file", ..] => File(text["file".Length..].Trim()),
-            _ => throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"\"{text}\" is nothing that can be supposed: {Forms}"), ("help", "mbr whatif --help")),
+            _ => throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"\"{text}\" is not a valid scenario; expected {Forms}"), ("help", "mbr whatif --help")),
         };
 
         ResourceNode Node(string asked) => ResourceReader.FindNode(table, asked);
@@ -51,7 +51,7 @@ internal sealed record SuppositionText(Supposition Question, string Title, strin
         try
         {
             var file = new SupposedFile { Name = name, Yaml = ByteString.CopyFrom(System.IO.File.ReadAllBytes(name)) };
-            return new SuppositionText(new Supposition { File = file }, $"all nodes go by {name}", "mbr config reload   # when every node has that file");
+            return new SuppositionText(new Supposition { File = file }, $"all nodes use {name}", "mbr config reload   # after copying the file to every node");
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -65,7 +65,7 @@ internal sealed record SuppositionText(Supposition Question, string Title, strin
     {
         string[] verbs = isOn ? ["standby", "online"] : ["online", "standby"];
         return new SuppositionText(
-            new Supposition { Standby = new SetNodeStandbyRequest { Node = node.Node, Standby = isOn } }, isOn ? $"{node.Name} is emptied" : $"{node.Name} may run resources again", $"mbr node {verbs[0]} {node.Name}", $"mbr node {verbs[1]} {node.Name}");
+            new Supposition { Standby = new SetNodeStandbyRequest { Node = node.Node, Standby = isOn } }, isOn ? $"{node.Name} goes into standby" : $"{node.Name} leaves standby", $"mbr node {verbs[0]} {node.Name}", $"mbr node {verbs[1]} {node.Name}");
     }
 
     private static SuppositionText Act(string name, ResourceAction action, string title, string command, string? undo) =>

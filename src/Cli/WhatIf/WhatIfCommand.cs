@@ -5,20 +5,20 @@ using Membership.V1;
 
 namespace Membership.Cli.WhatIf;
 
-/// <summary><c>mbr whatif</c>: what would become of the cluster, by its own rules on a copy. Exits 0 when all goes on, 1 when a service would stay down, 2 without quorum.</summary>
+/// <summary><c>mbr whatif</c>: simulates failures or changes by running the cluster's own logic on a copy of its state. Exits 0 if service continues, 1 if a service would stay down, and 2 if quorum would be lost.</summary>
 internal static class WhatIfCommand
 {
-    /// <summary>Builds the command.</summary>
+    /// <summary>Builds <c>mbr whatif</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var words = new Argument<string[]>("WHAT") { Description = $"{SuppositionText.Forms}; several with commas between them.", Arity = ArgumentArity.OneOrMore };
-        var svg = new Option<string?>("--svg") { Description = "Also draw it, before and after, into this file.", HelpName = "FILE" };
-        return new Command("whatif", "Tell what would happen, by the cluster's own rules, and change nothing. Exits 0 when all goes on, 1 when a service would stay down, 2 when this side would have no quorum.") { words, svg }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var words = new Argument<string[]>("WHAT") { Description = $"The event to simulate: {SuppositionText.Forms}. Separate several events with commas.", Arity = ArgumentArity.OneOrMore };
+        var svg = new Option<string?>("--svg") { Description = "Also write a before-and-after diagram to this SVG file.", HelpName = "FILE" };
+        return new Command("whatif", "Simulate a failure or change with the cluster's own logic, without changing anything. Exits 0 if service continues, 1 if a service would stay down, 2 if this partition would lose quorum.") { words, svg }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
             var supposed = SuppositionText.ReadAll(parse.GetRequiredValue(words), table);
-            var then = await context.WithinTimeoutAsync("asking what if", token => daemon.WhatIf.SimulateAsync(supposed.Select(static each => each.Question), token), cancellationToken);
+            var then = await context.WithinTimeoutAsync("running the simulation", token => daemon.WhatIf.SimulateAsync(supposed.Select(static each => each.Question), token), cancellationToken);
             if (parse.GetValue(svg) is { } file) NewFile.Write(file, new BeforeAndAfter(table, then, Title(supposed)).Draw(), NewFile.Public);
             context.Answer(json => Write(json, supposed, then, new ResourceText(table)), () => Draw(host.Terminal, supposed, then, new ResourceText(table)));
             return !then.Quorate ? ExitCode.NotQuorate : then.Changes.Any(static change => change.NeedsOperator) ? ExitCode.Failed : ExitCode.Ok;
@@ -39,7 +39,7 @@ internal static class WhatIfCommand
         if (then.Changes.Count > 0)
         {
             screen.Line();
-            var rows = new Table("RESOURCE", "NOW", "THEN", "SILENT", "WHY");
+            var rows = new Table("RESOURCE", "NOW", "THEN", "DOWNTIME", "WHY");
             foreach (var change in then.Changes)
                 rows.Row(new Span(change.Name), new Span(text.NameOf(change.From) ?? "-"), new Span(text.NameOf(change.To) ?? "nowhere", change.To == 0 ? Tone.Warning : Tone.Normal), new Span(Silent(change)), new Span(change.Reason.TrimEnd('.'), Tone.Dim));
             rows.WriteTo(screen);
@@ -49,18 +49,18 @@ internal static class WhatIfCommand
         screen.Line(new Span(" Nothing has been changed.", Tone.Dim));
         var commands = supposed.Select(static each => each.Command).OfType<string>().ToList();
         if (commands.Count < supposed.Count) return screen;
-        foreach (var command in commands) screen.Line(new Span(" Do it: "), new Span(command, isWhole: true));
-        foreach (var undo in supposed.Reverse().Select(static each => each.Undo).OfType<string>()) screen.Line(new Span(" Undo it: "), new Span(undo, isWhole: true));
+        foreach (var command in commands) screen.Line(new Span(" To apply: "), new Span(command, isWhole: true));
+        foreach (var undo in supposed.Reverse().Select(static each => each.Undo).OfType<string>()) screen.Line(new Span(" To undo: "), new Span(undo, isWhole: true));
         return screen;
     }
 
     private static string Result(SimulateResponse then)
     {
-        if (!then.Quorate) return "Everything stops on this side: it would have no quorum.";
+        if (!then.Quorate) return "This partition would have no quorum, so all its resources would stop.";
         var (down, moved) = (then.Changes.Count(static change => change.To == 0 && change.NeedsOperator), then.Changes.Count(static change => change.To != 0 && change.From != 0));
         var started = then.Changes.Count(static change => change.To != 0 && change.From == 0);
-        if (then.Changes.Count == 0) return "Nothing moves.";
-        var parts = new[] { Count(moved, "moves", "move"), Count(started, "starts", "start"), Count(down, "stays down until somebody acts", "stay down until somebody acts"), Count(then.Changes.Count - moved - started - down, "stops", "stop") }.Where(static part => part.Length > 0);
+        if (then.Changes.Count == 0) return "No resources move.";
+        var parts = new[] { Count(moved, "moves", "move"), Count(started, "starts", "start"), Count(down, "stays down until an operator intervenes", "stay down until an operator intervenes"), Count(then.Changes.Count - moved - started - down, "stops", "stop") }.Where(static part => part.Length > 0);
         return $"{string.Join(", ", parts)}.";
     }
 
@@ -70,9 +70,9 @@ internal static class WhatIfCommand
     {
         { To: 0 } => "stays down",
         { From: 0 } => "-",
-        { SilentMs: 0 } => "its stop and start",
-        _ when change.SilentMaxMs > change.SilentMs => $"{Duration(change.SilentMs)} to {Duration(change.SilentMaxMs)} and its start",
-        _ => $"{Duration(change.SilentMs)} and its start",
+        { SilentMs: 0 } => "stop + start time",
+        _ when change.SilentMaxMs > change.SilentMs => $"{Duration(change.SilentMs)} to {Duration(change.SilentMaxMs)} + start time",
+        _ => $"{Duration(change.SilentMs)} + start time",
     };
 
     private static string Duration(long milliseconds) => Durations.Format(TimeSpan.FromMilliseconds(milliseconds));
