@@ -2,23 +2,23 @@ using System.Text.Json;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A node of the configuration.</summary>
+/// <summary>The name and link endpoints of a node in the configuration.</summary>
 internal sealed record ConfiguredNode(string Name, IReadOnlyList<string> Links);
 
-/// <summary>A mistake or warning of the daemon about its configuration.</summary>
+/// <summary>An error or warning reported by the daemon's configuration check.</summary>
 internal sealed record ConfigurationRemark(string File, int Line, string Path, string Text)
 {
-    /// <summary>Where it is, for people.</summary>
+    /// <summary>The source location for display: file, line and key path, or only the file if the line is unknown.</summary>
     public string Place => Line > 0 ? $"{File}:{Line}: {Path}" : File;
 }
 
-/// <summary>What the daemon's own check says about a configuration.</summary>
-/// <param name="Self">The node that the daemon would be on this machine; null: none.</param>
+/// <summary>The result of running <c>membershipd --check-config</c> on a configuration file.</summary>
+/// <param name="Self">The name of the node that the daemon would run as on this host, or null if no node matches.</param>
 internal sealed record CheckedConfiguration(
     string? Self, string KeyFile, string Socket, string Digest, double LinkDownMs, IReadOnlyList<ConfiguredNode> Nodes,
     IReadOnlyList<ConfigurationRemark> Mistakes, IReadOnlyList<ConfigurationRemark> Warnings)
 {
-    /// <summary>Runs the daemon's check; its values are empty when there are mistakes.</summary>
+    /// <summary>Runs the daemon's configuration check. If the file has errors, the effective values in the result are empty.</summary>
     public static async Task<CheckedConfiguration> ReadAsync(CliHost host, string file, string? node, CancellationToken cancellationToken)
     {
         string[] arguments = [$"--check-config={file}", "--effective", "--json", .. node is null ? Array.Empty<string>() : [$"--node={node}"]];
@@ -31,7 +31,7 @@ internal sealed record CheckedConfiguration(
         catch (JsonException garbled)
         {
             throw new CliException(ErrorCatalogue.DaemonProgramFailed, garbled, ("program", DaemonProgram.Find(host)),
-                ("detail", answer.Length == 0 ? $"it cannot read {file}" : "its answer to --check-config is no JSON"));
+                ("detail", answer.Length == 0 ? $"it cannot read {file}" : "its --check-config output is not valid JSON"));
         }
     }
 

@@ -4,11 +4,11 @@ using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>What is in force in the cluster and what the files of its nodes say, as text and as JSON. Pure.</summary>
-/// <param name="socket">Where the daemon was reached, for errors.</param>
+/// <summary>Formats the comparison of each node's configuration file with the active configuration, as text or JSON. Does no I/O.</summary>
+/// <param name="socket">The daemon's endpoint, used in error messages.</param>
 internal sealed class ClusterFiles(string socket)
 {
-    /// <summary>A block for each set of nodes that say the same, then what else is known of files, and the sentence about the cluster.</summary>
+    /// <summary>Renders one block per group of nodes with identical files, then other file problems and the cluster's configuration state.</summary>
     public Screen Draw(GetConfigurationResponse cluster, IReadOnlyList<Problem> problems, Terminal terminal)
     {
         var screen = new Screen(terminal);
@@ -20,7 +20,7 @@ internal sealed class ClusterFiles(string socket)
         return screen;
     }
 
-    /// <summary>A line for each problem, with what to do.</summary>
+    /// <summary>Adds one line per problem, including the recommended next step.</summary>
     public static void AddProblems(Screen screen, IEnumerable<Problem> problems)
     {
         foreach (var problem in problems)
@@ -30,9 +30,9 @@ internal sealed class ClusterFiles(string socket)
         }
     }
 
-    /// <summary>A line for each difference.</summary>
-    /// <param name="screen">Where to.</param>
-    /// <param name="differences">What is in force, and what a file says.</param>
+    /// <summary>Adds one line per setting that differs, noting whether the change needs a restart.</summary>
+    /// <param name="screen">The screen to add the lines to.</param>
+    /// <param name="differences">The active value and the file's value of each setting that differs.</param>
     public static void AddDifferences(Screen screen, IEnumerable<ConfigurationDifference> differences)
     {
         foreach (var difference in differences)
@@ -41,7 +41,7 @@ internal sealed class ClusterFiles(string socket)
                 new Span(RestartAdvice.Of(difference) is { } restart ? $"  ({restart})" : "", Tone.Warning));
     }
 
-    /// <summary>The fields of JSON.</summary>
+    /// <summary>Writes the cluster's configuration state and the state of each node's file as JSON properties.</summary>
     public void WriteFields(Utf8JsonWriter json, GetConfigurationResponse cluster)
     {
         json.WriteString("digest", cluster.Digest);
@@ -58,7 +58,7 @@ internal sealed class ClusterFiles(string socket)
         });
     }
 
-    /// <summary>The array <c>differences</c> of JSON.</summary>
+    /// <summary>Writes the JSON array <c>differences</c>.</summary>
     public static void WriteDifferences(Utf8JsonWriter json, IEnumerable<ConfigurationDifference> differences) =>
         json.WriteObjects("differences", differences, difference =>
         {
@@ -72,10 +72,10 @@ internal sealed class ClusterFiles(string socket)
     {
         var (says, tone) = Words.Of(file.State, socket) switch
         {
-            "in-force" => ("what is in force", Tone.Good),
-            "differs" => ("something else: in force -> in the file", Tone.Warning),
-            "absent" => ("not known, not in this view", Tone.Warning),
-            "old" => ("not known, an older membershipd runs there", Tone.Warning),
+            "in-force" => ("matches the active configuration", Tone.Good),
+            "differs" => ("differs from the active configuration (active -> file)", Tone.Warning),
+            "absent" => ("unknown, the node is not in the current view", Tone.Warning),
+            "old" => ("unknown, the node runs an older version of membershipd", Tone.Warning),
             _ => ($"unreadable, {file.Problem}", Tone.Bad),
         };
         screen.Line(new Span($"{names}: "), new Span(says, tone));

@@ -2,10 +2,10 @@ using System.CommandLine;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary><c>mbr config check</c> and <c>mbr config show</c>: what the daemon itself says about a configuration, without starting one.</summary>
+/// <summary>Implements <c>mbr config check</c> and <c>mbr config show</c>, which use the daemon's own validation without starting a node.</summary>
 internal static class ConfigCommands
 {
-    /// <summary>Where the configuration is when none is named.</summary>
+    /// <summary>The path of the configuration file used when the command line names none.</summary>
     public const string DefaultFile = "/etc/membership/membership.yaml";
 
     /// <summary>Builds <c>config check</c>.</summary>
@@ -14,7 +14,7 @@ internal static class ConfigCommands
         var file = File();
         var json = Json();
         var node = NodeOption();
-        var command = new Command("check", "Check a configuration: every mistake with line, limit and remedy. Exits 78 on mistakes.") { file, node, json };
+        var command = new Command("check", "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
             RunAsync(host, parse.GetRequiredValue(file), parse.GetValue(node), parse.GetValue(json) ? ["--json"] : [], cancellationToken));
         return command;
@@ -26,8 +26,8 @@ internal static class ConfigCommands
         var file = File();
         var json = Json();
         var node = NodeOption();
-        var effective = new Option<bool>("--effective") { Description = "Every value that applies, derived ones too." };
-        var command = new Command("show", "Show a configuration as it is written, or with --effective every value that applies.") { file, effective, node, json };
+        var effective = new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
+        var command = new Command("show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
         command.SetAction(async (parse, cancellationToken) =>
         {
             var path = parse.GetRequiredValue(file);
@@ -42,13 +42,13 @@ internal static class ConfigCommands
 
     private static Argument<string> File() => new("FILE")
     {
-        Description = "The configuration.",
+        Description = "The configuration file.",
         DefaultValueFactory = static _ => DefaultFile,
     };
 
     private static Option<bool> Json() => new("--json") { Description = "Write JSON instead of text." };
 
-    private static Option<string?> NodeOption() => new("--node") { Description = "Which node of the configuration this is.", HelpName = "NAME" };
+    private static Option<string?> NodeOption() => new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
 
     private static Task<int> RunAsync(CliHost host, string file, string? node, string[] more, CancellationToken cancellationToken) =>
         DaemonProgram.RunAsync(host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. more], cancellationToken);

@@ -5,16 +5,16 @@ using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary><c>mbr config diff</c>: what the files of the nodes say, against what is in force in the cluster.</summary>
+/// <summary>Implements <c>mbr config diff</c>, which compares each node's configuration file with the cluster's active configuration.</summary>
 internal static class ConfigDiffCommand
 {
-    /// <summary>What another node tells of its file may be a second old, or two on a busy machine: right after a reload a file can look as if it had not been read.</summary>
+    /// <summary>The maximum number of polls. Another node's report about its file can be one second old (two on a busy host), so right after a reload the file may still appear not to have been loaded.</summary>
     private const int LooksMax = 10;
     private static readonly TimeSpan LookPace = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host) =>
-        new Command("diff", "Show where the configuration files of the nodes differ from what is in force, and what waits for a restart. Exits 0 when every member goes by its file and every file says what is in force, 1 when not.").WithDaemon(host, async (context, _, cancellationToken) =>
+        new Command("diff", "Show how the nodes' configuration files differ from the active configuration, and which changes need a restart. Exits 0 if every member runs with the settings in its file and every file matches the active configuration, otherwise 1.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var (cluster, problems) = await LookAsync(context, daemon, cancellationToken);
@@ -41,8 +41,8 @@ internal static class ConfigDiffCommand
         return (cluster, FileProblems.Of(ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)), cluster));
     }
 
-    /// <summary>Reads what is in force and what the files say, within the time limit.</summary>
+    /// <summary>Reads the active configuration and the state of each node's file, within the command's timeout.</summary>
     public static Task<GetConfigurationResponse> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) => context.WithinTimeoutAsync(
-        "reading the configuration in force",
-        token => daemon.CallAsync("Reading the configuration in force", call => daemon.Admin.GetConfigurationAsync(new GetConfigurationRequest(), call), token), cancellationToken);
+        "reading the active configuration",
+        token => daemon.CallAsync("Reading the active configuration", call => daemon.Admin.GetConfigurationAsync(new GetConfigurationRequest(), call), token), cancellationToken);
 }

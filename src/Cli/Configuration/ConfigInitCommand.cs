@@ -10,21 +10,21 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A node as an operator writes it on the command line.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Links">Address and port of each link.</param>
+/// <summary>A node as specified with the <c>--nodes</c> option.</summary>
+/// <param name="Name">The node name.</param>
+/// <param name="Links">The address and port of each link.</param>
 internal sealed record NodeEntry(string Name, IReadOnlyList<string> Links);
 
-/// <summary><c>mbr config init</c>: a commented configuration and its key, ready to be copied to every node.</summary>
+/// <summary>Implements <c>mbr config init</c>, which generates a commented configuration file and a cluster key to copy to every node.</summary>
 internal static partial class ConfigInitCommand
 {
-    /// <summary>Port of a link whose address names none.</summary>
+    /// <summary>The port used for a link address that does not specify one.</summary>
     public const int DefaultPort = 5405;
 
-    /// <summary>Most links of one node; the daemon refuses a configuration with more.</summary>
+    /// <summary>The maximum number of links per node. The daemon rejects a configuration with more.</summary>
     public const int LinksMax = 8;
 
-    /// <summary>Most nodes of a cluster.</summary>
+    /// <summary>The maximum number of nodes in a cluster.</summary>
     public const int NodesMax = 64;
 
     /// <summary>Builds the command.</summary>
@@ -32,19 +32,19 @@ internal static partial class ConfigInitCommand
     {
         var nodes = new Option<string>("--nodes")
         {
-            Description = "name=host:port of each node; further links of a node follow with +.",
+            Description = "Comma-separated list of nodes, each as name=host:port. Append additional links of a node with +.",
             HelpName = "n1=10.0.0.1:5405,n2=...",
             Required = true,
         };
         var cluster = new Option<string>("--cluster") { Description = "Name of the cluster.", HelpName = "NAME", Required = true };
         var output = new Option<string>("--out")
         {
-            Description = "Folder to write membership.yaml and the key to.",
+            Description = "Directory to write membership.yaml and the cluster key to.",
             HelpName = "DIR",
             DefaultValueFactory = static _ => ".",
         };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("init", "Write a commented configuration and a fresh key for a new cluster.") { nodes, cluster, output, json };
+        var command = new Command("init", "Generate a commented configuration file and a key for a new cluster.") { nodes, cluster, output, json };
         command.SetAction(parse =>
         {
             var name = parse.GetRequiredValue(cluster);
@@ -63,16 +63,16 @@ internal static partial class ConfigInitCommand
                     writer.WriteNumber("nodes", parsed.Count);
                 })
                 : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for {Counted.Of(parsed.Count, "node")}.\n" +
-                  $"next: mbr config check {Escape.ForTerminal(configuration)}; copy both files to /etc/membership on every node; start membershipd there");
+                  $"next: run mbr config check {Escape.ForTerminal(configuration)}, copy both files to /etc/membership on every node, then start membershipd on each");
             return ExitCode.Ok;
         });
         return command;
     }
 
-    /// <summary>Whether a text may be the name of a cluster or node.</summary>
+    /// <summary>Returns whether the text is a valid cluster or node name.</summary>
     public static bool IsName(string text) => NameForm().IsMatch(text);
 
-    /// <summary>Writes a configuration and a fresh key beside it into a folder: both or none.</summary>
+    /// <summary>Writes the configuration, a new cluster key and any secret files to a directory. Writes nothing if one of the files already exists.</summary>
     public static (string Configuration, string Key) WriteFiles(string folder, string cluster, string text, IReadOnlyList<ImportedSecret>? secrets = null)
     {
         var passwords = (secrets ?? []).Select(secret => (File: Path.Combine(folder, secret.File), secret.Text)).ToList();
@@ -80,8 +80,8 @@ internal static partial class ConfigInitCommand
         foreach (var file in (string[])[configuration, key, .. passwords.Select(static each => each.File)])
             if (File.Exists(file))
                 throw new CliException(ErrorCatalogue.FileExists, ("file", file));
-        if (!Directory.Exists(folder))   // not made here: a typing error would hide the key
-            throw new CliException(ErrorCatalogue.CannotWrite, ("file", configuration), ("detail", $"there is no folder {folder}; make it with mkdir -p {folder}"));
+        if (!Directory.Exists(folder))   // Do not create the directory: a typo would leave the key in an unexpected location.
+            throw new CliException(ErrorCatalogue.CannotWrite, ("file", configuration), ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
         NewFile.Write(key, KeyGenerateCommand.Render(KeyLine.Generate(1), []), NewFile.Secret);
         foreach (var (file, password) in passwords)
             NewFile.Write(file, password + "\n", NewFile.Secret);
@@ -89,7 +89,7 @@ internal static partial class ConfigInitCommand
         return (configuration, key);
     }
 
-    /// <summary>Reads a list of nodes.</summary>
+    /// <summary>Parses and validates the value of the <c>--nodes</c> option.</summary>
     public static List<NodeEntry> Parse(string text)
     {
         var nodes = new List<NodeEntry>();
@@ -97,23 +97,23 @@ internal static partial class ConfigInitCommand
         {
             var equals = part.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0)
-                throw Wrong(part, "there is no =");
+                throw Wrong(part, "the = between name and address is missing");
             var name = part[..equals];
             if (!NameForm().IsMatch(name))
-                throw Wrong(part, "the name is not letters, digits, . _ - (63 at most, a letter or digit first)");
+                throw Wrong(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
             if (nodes.Exists(node => node.Name == name))
-                throw Wrong(part, $"the name {name} is there twice");
+                throw Wrong(part, $"the name {name} is used twice");
             var links = part[(equals + 1)..].Split('+').Select(address => Address(part, address)).ToList();
             if (links.Count > LinksMax)
-                throw Wrong(part, $"{Counted.Of(links.Count, "link")}, at most {LinksMax} are possible");
+                throw Wrong(part, $"the node has {Counted.Of(links.Count, "link")}, but the maximum is {LinksMax}");
             if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link))) is { } twice)
-                throw Wrong(part, $"the address {twice} is there twice");
+                throw Wrong(part, $"the address {twice} is used twice");
             if (nodes.Count > 0 && nodes[0].Links.Count != links.Count)
-                throw Wrong(part, $"{Counted.Of(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
+                throw Wrong(part, $"the node has {Counted.Of(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
             if (nodes.Count > 0 && links.Zip(nodes[0].Links).FirstOrDefault(static pair => KindOf(pair.First) != KindOf(pair.Second)) is { First: { } other, Second: { } first })
-                throw Wrong(part, $"{other} is {KindOf(other)}, and {first} of {nodes[0].Name} is {KindOf(first)}; the addresses of one link reach each other");
+                throw Wrong(part, $"{other} is {KindOf(other)}, but {first} of {nodes[0].Name} is {KindOf(first)}; all addresses of a link must be able to reach each other");
             if (nodes.Count == NodesMax)
-                throw Wrong(part, $"it is one more than {NodesMax} nodes, the most of a cluster");
+                throw Wrong(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
         }
         return nodes;
@@ -122,7 +122,7 @@ internal static partial class ConfigInitCommand
     private static string Address(string part, string text)
     {
         if (!WrittenAddress.TryRead(text, out var address))
-            throw Wrong(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; names are not looked up");
+            throw Wrong(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
         if (NodeAddress.WhyUnusable(address.Address) is { } why)
             throw Wrong(part, $"{address.Address} is {why}");
         return new IPEndPoint(address.Address, address.Port == 0 ? DefaultPort : address.Port).ToString();
@@ -138,20 +138,20 @@ internal static partial class ConfigInitCommand
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            # Configuration of the cluster "{cluster}": the same file on every node, as /etc/membership/membership.yaml.
+            # Configuration of the cluster "{cluster}". Install the same file on every node as /etc/membership/membership.yaml.
             # Check it with: mbr config check FILE
             cluster: "{cluster}"
 
-            # Beside this file; mode 0600, or the daemon refuses to start. Make another with: mbr key generate
+            # The cluster key, relative to this file. The daemon requires mode 0600. To generate a new key: mbr key generate
             key_file: "{cluster}.key"
 
-            # How fast a failure is noticed: fast (local network, quick machines), lan, or wan.
+            # Failure detection speed: fast (local network, responsive hosts), lan, or wan.
             timing: lan
 
-            # A majority of votes decides. wait_for_all: true makes a starting cluster wait until every node was there once.
+            # Quorum needs a majority of the votes. With wait_for_all: true, a starting cluster first waits until all nodes have joined.
             quorum: {"{"} mode: majority, wait_for_all: false {"}"}
 
-            # One line per node. Ids never change and are never given to another machine; links are named A, B, ... in this order.
+            # One line per node. Never change an id or reuse it for another host. Links are named A, B, ... in the order listed.
             nodes:
 
             """);

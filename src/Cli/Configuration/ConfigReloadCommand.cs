@@ -7,7 +7,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary><c>mbr config reload</c>: every member reads its own file again, and the cluster goes on with it once all have read the same.</summary>
+/// <summary>Implements <c>mbr config reload</c>. Every member rereads its own file, and the new configuration becomes active once all files match.</summary>
 internal static class ConfigReloadCommand
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(24);
@@ -16,13 +16,13 @@ internal static class ConfigReloadCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var wait = new Option<string>("--wait") { Description = "How long to wait until the new configuration is in force.", HelpName = "DURATION", DefaultValueFactory = static _ => "10s" };
-        var command = new Command("reload", "Put the configuration file in force, on all nodes and without a restart: type it once, on any node, when all have the same file. Exits 78 when the file has mistakes, 6 when a node still lacks it.") { wait };
+        var wait = new Option<string>("--wait") { Description = "How long to wait for the new configuration to become active.", HelpName = "DURATION", DefaultValueFactory = static _ => "10s" };
+        var command = new Command("reload", "Apply the configuration file on all nodes without a restart. Copy the same file to every node, then run this once on any node. Exits 78 if the file has errors, 6 if a node does not have the new file yet.") { wait };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Duration(parse, wait, TimeSpan.Zero, WaitMax);
             using var time = new CancellationTokenSource(limit, host.Time);
-            // The answer waits for all members to have read their files.
+            // Extend the timeout, because the daemon responds only after all members have read their files.
             var patient = context with { Timeout = context.Timeout + limit };
             await using var daemon = await context.ConnectAsync(context.Socket, cancellationToken, options => options.CallTimeout = patient.Timeout + CommandContext.Slack);
             await CautionAsync(context, daemon, cancellationToken);
@@ -37,7 +37,7 @@ internal static class ConfigReloadCommand
         });
     }
 
-    /// <summary>Says what the change will cost while it can still be stopped.</summary>
+    /// <summary>Does a dry run and prints any warning about the impact of the change before the change is applied.</summary>
     private static async Task CautionAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         var look = await context.WithinTimeoutAsync(
@@ -62,12 +62,12 @@ internal static class ConfigReloadCommand
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // What it waits for is in the last answer.
+            // The --wait time has elapsed. The last response describes what the cluster is still waiting for.
         }
         return cluster;
     }
 
-    /// <summary>What an earlier reload left to a restart: this one has found no difference any more.</summary>
+    /// <summary>Finds changes from an earlier reload that still need a restart. The current reload no longer reports them as differences.</summary>
     private static async Task<IReadOnlyList<Problem>> StillWaitingAsync(CommandContext context, MembershipClient daemon, ReloadResponse answer, CancellationToken cancellationToken) =>
         answer.Cluster is { Settled: true } cluster && !answer.Differences.Any(static difference => difference.NeedsRestart)
             ? [.. FileProblems.Of(ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)), cluster).Where(static problem => ProblemList.KindOf(problem) == "restart-needed")]
@@ -88,7 +88,7 @@ internal static class ConfigReloadCommand
             foreach (var mistake in answer.Mistakes)
                 screen.Line(new Span($"{PlaceOf(mistake)}: {mistake.Message}", Tone.Bad));
             if (answer.Mistakes.Count == 0)
-                screen.Line(new Span(answer.Differences.Count == 0 ? "the file says what this daemon runs with" : "in force -> in the file:"));
+                screen.Line(new Span(answer.Differences.Count == 0 ? "the file matches this daemon's active configuration" : "changes (active -> file):"));
             ClusterFiles.AddDifferences(screen, answer.Differences);
             if (answer.Cluster is { Settled: true } cluster)
                 screen.Line(new Span($"{cluster.State.TrimEnd('.')}.", Tone.Good));
@@ -102,7 +102,7 @@ internal static class ConfigReloadCommand
     {
         if (answer.Mistakes is [var first, ..])
             throw new CliException(ErrorCatalogue.FileHasMistakes,
-                ("count", Counted.Of(answer.Mistakes.Count, "mistake")), ("place", PlaceOf(first)), ("problem", first.Message.TrimEnd('.')));
+                ("count", Counted.Of(answer.Mistakes.Count, "error")), ("place", PlaceOf(first)), ("problem", first.Message.TrimEnd('.')));
         if (!answer.Applied)
             throw new CliException(ErrorCatalogue.ReloadRefused);
         if (answer.Cluster is null)
@@ -121,6 +121,6 @@ internal static class ConfigReloadCommand
         json.WriteString("message", mistake.Message);
     });
 
-    // A file that cannot be read at all has no lines.
+    // Line 0 means that the error has no position, for example because the file could not be read.
     private static string PlaceOf(ConfigurationMistake mistake) => mistake.Line == 0 ? "in the whole file" : $"in line {mistake.Line}, column {mistake.Column}";
 }

@@ -1,19 +1,19 @@
 namespace Membership.Cli.Configuration;
 
-/// <summary>Has the daemon's own check judge a configuration before it is written.</summary>
+/// <summary>Validates an edited configuration with the daemon's own check before the file is written.</summary>
 internal static class ConfigurationProof
 {
-    /// <summary>Throws what the check says against the new text, or that the old one was wrong already.</summary>
+    /// <summary>Throws if the edited text has errors. If the original file was already invalid, reports the original's errors instead.</summary>
     public static async Task RequireAsync(CliHost host, string file, EditedFile before, string after, CancellationToken cancellationToken)
     {
         if (await MistakesAsync(host, before.BytesOf(after), cancellationToken) is not { Count: > 0 } mistakes)
             return;
         if (await MistakesAsync(host, before.BytesOf(before.Text), cancellationToken) is { Count: > 0 } earlier)
-            throw new CliException(ErrorCatalogue.CannotChange, ("file", file), ("problem", $"it has mistakes already: {Sentences(earlier)}"));
+            throw new CliException(ErrorCatalogue.CannotChange, ("file", file), ("problem", $"it already has errors: {Sentences(earlier)}"));
         throw new CliException(ErrorCatalogue.ChangeRefused, ("file", file), ("problem", Sentences(mistakes)));
     }
 
-    // In a folder of its own: what lies beside the file, as its key, has mistakes that no change of the list makes or mends.
+    // Checks a copy in a temporary directory. Errors in referenced files, such as the key file, are ignored, because editing the node list neither causes nor fixes them.
     private static async Task<List<ConfigurationRemark>> MistakesAsync(CliHost host, byte[] bytes, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("mbr-");

@@ -4,10 +4,10 @@ using System.Text;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A text file that is replaced as a whole or not at all. Owner, mode, byte order mark and a symbolic link to it stay.</summary>
+/// <summary>A text file that is replaced atomically, preserving its owner, mode, byte order mark and any symbolic link that points to it.</summary>
 internal sealed partial class EditedFile
 {
-    /// <summary>The daemon reads no longer configuration.</summary>
+    /// <summary>The size of the largest configuration file that the daemon accepts, in bytes.</summary>
     private const int BytesMax = 1024 * 1024;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -24,10 +24,10 @@ internal sealed partial class EditedFile
         Text = Utf8.GetString(bytes.AsSpan(_hasMark ? Encoding.UTF8.Preamble.Length : 0));
     }
 
-    /// <summary>What it says, without a byte order mark.</summary>
+    /// <summary>The file's content, without the byte order mark.</summary>
     public string Text { get; }
 
-    /// <summary>Reads a file.</summary>
+    /// <summary>Reads a UTF-8 file for editing, following symbolic links.</summary>
     public static EditedFile Read(string name)
     {
         try
@@ -37,7 +37,7 @@ internal sealed partial class EditedFile
         }
         catch (DecoderFallbackException)
         {
-            throw new CliException(ErrorCatalogue.CannotChange, ("file", name), ("problem", "it is not UTF-8"));
+            throw new CliException(ErrorCatalogue.CannotChange, ("file", name), ("problem", "it is not valid UTF-8"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -45,10 +45,10 @@ internal sealed partial class EditedFile
         }
     }
 
-    /// <summary>The bytes of the file with another text.</summary>
+    /// <summary>Encodes the text as it would be written to this file, with a byte order mark if the original has one.</summary>
     public byte[] BytesOf(string text) => [.. _hasMark ? Encoding.UTF8.Preamble : [], .. Utf8.GetBytes(text)];
 
-    /// <summary>Puts another text in its place, on disk when this returns.</summary>
+    /// <summary>Atomically replaces the file with the given text, flushed to disk. Throws if the file has changed since it was read.</summary>
     public void Replace(string text)
     {
         var beside = Path.Combine(Path.GetDirectoryName(_place)!, $".{Path.GetFileName(_place)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
@@ -72,7 +72,7 @@ internal sealed partial class EditedFile
         }
     }
 
-    // Closed to others until it has the owner and mode of the file it replaces.
+    // The temporary file has mode 0600 until it is given the owner and mode of the file that it replaces.
     private void Write(string file, byte[] bytes)
     {
         using var stream = new FileStream(file, new FileStreamOptions
@@ -85,7 +85,7 @@ internal sealed partial class EditedFile
         stream.Write(bytes);
         var (owner, own) = (OwnerOf(_place), OwnerOf(file));
         if (owner != own && ChangeOwner(file, owner.User, owner.Group) != 0)
-            throw new UnauthorizedAccessException($"it belongs to user {owner.User} and group {owner.Group}, and only root can keep that");
+            throw new UnauthorizedAccessException($"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
         File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_place));
         stream.Flush(flushToDisk: true);
     }
@@ -95,14 +95,14 @@ internal sealed partial class EditedFile
         using var stream = File.OpenRead(place);
         var bytes = new byte[BytesMax + 1];
         var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        return length <= BytesMax ? bytes[..length] : throw new IOException($"it has more than {BytesMax} bytes, which no configuration has");
+        return length <= BytesMax ? bytes[..length] : throw new IOException($"it is larger than {BytesMax} bytes, the limit for a configuration file");
     }
 
     private static (uint User, uint Group) OwnerOf(string file)
     {
         const int AtCurrentDirectory = -100;
         const uint UserAndGroup = 0x18;
-        Span<byte> answer = stackalloc byte[256];   // struct statx: the same on every architecture; user and group stand behind mask, block size, attributes and links
+        Span<byte> answer = stackalloc byte[256];   // struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
         return LookAt(AtCurrentDirectory, file, 0, UserAndGroup, answer) == 0
             ? (BitConverter.ToUInt32(answer[20..]), BitConverter.ToUInt32(answer[24..]))
             : throw new IOException(Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));

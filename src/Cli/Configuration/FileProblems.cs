@@ -3,15 +3,15 @@ using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>What the cluster's list of problems says of configuration files: what a daemon has not read, would not start with, or takes up only then. Pure.</summary>
+/// <summary>Selects the cluster problems that concern configuration files: files that are not loaded yet, are invalid, or need a restart. Does no I/O.</summary>
 internal static class FileProblems
 {
     private static readonly string[] Kinds = ["configuration", "file-mistake", "restart-needed", "resources-differ"];
 
-    /// <summary>Those that the files as the daemons read them do not show already.</summary>
+    /// <summary>Returns the file problems that the per-node comparison in <paramref name="cluster"/> does not already show.</summary>
     public static IReadOnlyList<Problem> Of(ProblemList problems, GetConfigurationResponse cluster) => [.. problems.All.Where(problem => Kinds.Contains(ProblemList.KindOf(problem)) && !IsShown(problem, cluster))];
 
-    // What waits in the cluster is about no node. A node whose file is shown with its differences needs no second line.
+    // A problem that names no node is about a pending change, which the unsettled cluster state already shows. A resources-differ problem is redundant if the node's differences include the resources.
     private static bool IsShown(Problem problem, GetConfigurationResponse cluster) =>
         cluster.Files.FirstOrDefault(file => file.Name == problem.About) is not { } file
             ? !cluster.Settled

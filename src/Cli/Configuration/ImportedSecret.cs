@@ -1,6 +1,6 @@
 namespace Membership.Cli.Configuration;
 
-/// <summary>The password of a power device, which goes into a file of its own.</summary>
-/// <param name="File">Name of that file, beside the configuration.</param>
+/// <summary>The password of a fence device, which is written to a separate file.</summary>
+/// <param name="File">The name of the secret file, which is in the same directory as the configuration file.</param>
 /// <param name="Text">The password.</param>
 internal sealed record ImportedSecret(string File, string Text);

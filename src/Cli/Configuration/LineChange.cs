@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A line that a change takes away or adds.</summary>
-/// <param name="Number">In the old text or the new one, from 1.</param>
-/// <param name="IsNew">It is in the new text.</param>
-/// <param name="Text">Without what ends the line.</param>
+/// <summary>A line that an edit removes or adds.</summary>
+/// <param name="Number">The 1-based line number: in the old text for a removed line, in the new text for an added line.</param>
+/// <param name="IsNew">True if the line was added, false if it was removed.</param>
+/// <param name="Text">The line's text, without the line terminator.</param>
 internal sealed record LineChange(int Number, bool IsNew, string Text)
 {
-    /// <summary>The lines between what both texts begin and end with: first the old ones, then the new ones.</summary>
+    /// <summary>Returns the lines between the common prefix and the common suffix of two texts: first the removed lines, then the added lines.</summary>
     public static IReadOnlyList<LineChange> Of(string before, string after)
     {
         var (old, @new) = (Lines(before), Lines(after));

@@ -3,14 +3,14 @@ using System.Net;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A node as a configuration lists it.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Id">Its number.</param>
-/// <param name="Links">Address and port of each link, A first.</param>
-/// <param name="Votes">Null: not written, which means 1.</param>
+/// <summary>An entry in the <c>nodes</c> list of a configuration file.</summary>
+/// <param name="Name">The node name.</param>
+/// <param name="Id">The node id.</param>
+/// <param name="Links">The address and port of each link, starting with link A.</param>
+/// <param name="Votes">The node's votes, or null if the file does not set them (the default is 1).</param>
 internal sealed record ListedNode(string Name, uint Id, IReadOnlyList<IPEndPoint> Links, ulong? Votes)
 {
-    /// <summary>Reads an item of the list; null where it is no node as the daemon takes it.</summary>
+    /// <summary>Parses an item of the <c>nodes</c> list. Returns null if the item lacks a valid name, id or links.</summary>
     public static ListedNode? Of(YamlPart item)
     {
         if (item is not WrittenMap map || map.Text("name") is not { } name || map.Find("links") is not WrittenList links

@@ -5,7 +5,7 @@ using Membership.Cli.Status;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary><c>mbr node add</c> and <c>mbr node remove</c>: change the list of nodes in the configuration file, and say what is left to do. They ask no daemon.</summary>
+/// <summary>Implements <c>mbr node add</c> and <c>mbr node remove</c>, which edit the node list in the configuration file and print the remaining steps. They do not contact a running daemon.</summary>
 internal static class NodeChangeCommands
 {
     private const uint IdMax = ushort.MaxValue;
@@ -13,12 +13,12 @@ internal static class NodeChangeCommands
     /// <summary>Builds <c>node add</c>.</summary>
     public static Command Add(CliHost host)
     {
-        var name = new Argument<string>("NAME") { Description = "Its name, usually the host name." };
-        var addresses = new Argument<string[]>("ADDRESS") { Description = "One for each link of the cluster, A first; with a port where it is not that of the other nodes.", Arity = ArgumentArity.OneOrMore };
-        var id = new Option<uint?>("--id") { Description = "Its number (default: one above all that were ever given).", HelpName = "N" };
-        var votes = new Option<ulong?>("--votes") { Description = "Its votes (default: 1).", HelpName = "N" };
+        var name = new Argument<string>("NAME") { Description = "The node name, usually its host name." };
+        var addresses = new Argument<string[]>("ADDRESS") { Description = "One address per cluster link, starting with link A. Add a port if it differs from that of the other nodes.", Arity = ArgumentArity.OneOrMore };
+        var id = new Option<uint?>("--id") { Description = "The node id (default: the highest id ever assigned, plus 1).", HelpName = "N" };
+        var votes = new Option<ulong?>("--votes") { Description = "The number of votes of the node (default: 1).", HelpName = "N" };
         var options = new ChangeOptions();
-        var command = new Command("add", "Add a node to the configuration file, which is checked first, and say what to copy where. mbr config reload puts it in force.") { name, addresses, id, votes };
+        var command = new Command("add", "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. Apply it with mbr config reload.") { name, addresses, id, votes };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -42,9 +42,9 @@ internal static class NodeChangeCommands
     /// <summary>Builds <c>node remove</c>.</summary>
     public static Command Remove(CliHost host)
     {
-        var name = new Argument<string>("NAME") { Description = "Name or id." };
+        var name = new Argument<string>("NAME") { Description = "The name or id of the node." };
         var options = new ChangeOptions();
-        var command = new Command("remove", "Remove a node from the configuration file, which is checked first, and say what to do before its daemon is stopped. mbr config reload puts it in force.") { name };
+        var command = new Command("remove", "Remove a node from the configuration file and list the steps to take before stopping its daemon. The change is validated before it is written. Apply it with mbr config reload.") { name };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -107,12 +107,12 @@ internal static class NodeChangeCommands
 
     private sealed record Change(string Verb, ListedNode Node, IReadOnlyList<string> Next);
 
-    /// <summary>What both commands take.</summary>
+    /// <summary>The options shared by <c>node add</c> and <c>node remove</c>.</summary>
     private sealed class ChangeOptions
     {
-        public Option<string> File { get; } = new("--config") { Description = "The configuration.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
+        public Option<string> File { get; } = new("--config") { Description = "The configuration file.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
 
-        public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Check the change and show its lines, but write nothing." };
+        public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Validate the change and show the changed lines without writing the file." };
 
         public Option<bool> Json { get; } = new("--json") { Description = "Write JSON instead of text." };
 

@@ -5,8 +5,8 @@ using YamlDotNet.Core;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>The text of a configuration, whose list of nodes can be changed while everything else stays as somebody wrote it. Pure.</summary>
-/// <remarks>A new node is written as the last one is: quotes, order, spaces. A removed one leaves a comment with its id, which belongs to no other machine; added again it gets both back, id and place.</remarks>
+/// <summary>Edits the node list in the text of a configuration file, preserving all other content and formatting. Does no I/O.</summary>
+/// <remarks>A new node copies the quoting, key order and spacing of the last node. A node removed from a block-style list leaves a comment that reserves its id. If the node is added again, it gets its id and its position back.</remarks>
 internal sealed partial class NodeListText
 {
     private const string Nodes = "nodes";
@@ -18,20 +18,20 @@ internal sealed partial class NodeListText
     private readonly WrittenList _list;
     private readonly List<ListedNode> _nodes = [];
 
-    // As the text, with a space for each character of a comment: what looks like YAML there is none.
+    // The text with comments replaced by spaces, so that offsets are unchanged and punctuation in comments is not mistaken for YAML.
     private readonly string _bare;
 
-    /// <summary>Reads a configuration.</summary>
-    /// <param name="file">Its name, for errors.</param>
-    /// <param name="text">Without a byte order mark.</param>
-    /// <exception cref="CliException">It has no list of nodes that could be changed.</exception>
+    /// <summary>Parses the text of a configuration file.</summary>
+    /// <param name="file">The file name, used in error messages.</param>
+    /// <param name="text">The file's content, without a byte order mark.</param>
+    /// <exception cref="CliException">The text has no node list that can be edited.</exception>
     public NodeListText(string file, string text)
     {
         (_file, _text) = (file, text);
         _newLine = text.Contains("\r\n", StringComparison.Ordinal) ? "\r\n" : "\n";
         try
         {
-            _root = YamlPart.Read(text) as WrittenMap ?? throw Unusable("it is no map of options");
+            _root = YamlPart.Read(text) as WrittenMap ?? throw Unusable("its top level is not a YAML mapping");
         }
         catch (YamlException broken)
         {
@@ -43,13 +43,13 @@ internal sealed partial class NodeListText
         _bare = WithoutComments();
     }
 
-    /// <summary>The nodes in the order of the file.</summary>
+    /// <summary>The nodes, in file order.</summary>
     public IReadOnlyList<ListedNode> Listed => _nodes;
 
-    /// <summary>The options beside the nodes.</summary>
+    /// <summary>The top-level mapping of the configuration, for reading settings other than the node list.</summary>
     public WrittenMap Options => _root;
 
-    /// <summary>The id for a new node: the one it had before it was removed, else one above all that were ever given.</summary>
+    /// <summary>Chooses the id for a new node: its former id if it was removed earlier and the id is free, otherwise the highest id ever assigned plus 1.</summary>
     public uint IdFor(string name)
     {
         var former = FormerNodes().ToList();
@@ -57,7 +57,7 @@ internal sealed partial class NodeListText
         return own is not null && _nodes.TrueForAll(node => node.Id != own.Id) ? own.Id : _nodes.Select(static node => node.Id).Concat(former.Select(static node => node.Id)).Append(0U).Max() + 1;
     }
 
-    /// <summary>The text with one more node.</summary>
+    /// <summary>Returns the configuration text with the node added.</summary>
     public string With(ListedNode node)
     {
         if (_list.Items is not [.., var last])
@@ -68,7 +68,7 @@ internal sealed partial class NodeListText
         return Verified(written, node.Name, node);
     }
 
-    /// <summary>The text without a node.</summary>
+    /// <summary>Returns the configuration text with the node removed.</summary>
     public string Without(ListedNode node)
     {
         if (_nodes.Count == 1)
@@ -103,7 +103,7 @@ internal sealed partial class NodeListText
         var rest = comma is { } trailing ? trailing + 1 : last.End;
         var lineEnd = LineEnd(rest);
         if (!string.IsNullOrWhiteSpace(_bare[rest..lineEnd]))
-            lineEnd = rest;   // the bracket closes on this line
+            lineEnd = rest;   // The closing bracket is on this line.
         return string.Concat($"{_text[..last.End]},{_text[rest..lineEnd]}{_newLine}{indentation}{copy}", comma is null ? "" : ",", _text.AsSpan(lineEnd));
     }
 
@@ -112,7 +112,7 @@ internal sealed partial class NodeListText
         var item = _list.Items[index];
         var start = LineStart(_bare.LastIndexOf('-', item.Start - 1));
         var indentation = _text[start..(start + _text.AsSpan(start).IndexOfAnyExcept(' '))];
-        return string.Concat(_text.AsSpan(0, start), $"{indentation}# id {node.Id} was {node.Name}: it is for no other machine", _text.AsSpan(LineEnd(item.End)));
+        return string.Concat(_text.AsSpan(0, start), $"{indentation}# id {node.Id} was {node.Name}: do not reuse it for another node", _text.AsSpan(LineEnd(item.End)));
     }
 
     private string RemoveFromBrackets(int index)
@@ -128,10 +128,10 @@ internal sealed partial class NodeListText
         return isLast && comma is null && CommaBehind(_list.Items[index - 1]) is { } idle ? rest.Remove(idle, 1) : rest;
     }
 
-    // The text of a node from a place before it, with the values of another and without comments.
+    // Copies the template node's text, starting at offset "from", substituting the new node's values and dropping comments.
     private string Copy(WrittenMap model, ListedNode node, int from)
     {
-        var links = (WrittenList)model.Find("links")!;   // all nodes have them: they were read
+        var links = (WrittenList)model.Find("links")!;   // The constructor verified that every node has links.
         var values = new Dictionary<YamlPart, string>(ReferenceEqualityComparer.Instance)
         {
             [model.Find("name")!] = node.Name,
@@ -165,7 +165,7 @@ internal sealed partial class NodeListText
             copy.Append(_newLine).Append(' ', model.Start - LineStart(model.Start)).Append(CultureInfo.InvariantCulture, $"{key}: {votes}");
     }
 
-    // Names, numbers and addresses have nothing to escape.
+    // Names, numbers and addresses contain no characters that need escaping.
     private static string Written(string value, ScalarStyle style) => style switch
     {
         ScalarStyle.SingleQuoted => $"'{value}'",
@@ -173,10 +173,10 @@ internal sealed partial class NodeListText
         _ => $"\"{value}\"",
     };
 
-    // Whatever the layout: what was not meant to change says what it said, and the node is there, or is not.
+    // Reparses the edited text to verify that the node was added or removed and that no other value changed, whatever the file's layout.
     private string Verified(string changed, string name, ListedNode? expected)
     {
-        const string Layout = "it is laid out in a way that only a person changes safely";
+        const string Layout = "its layout cannot be edited safely by mbr and must be changed by hand";
         NodeListText after;
         try
         {
@@ -236,7 +236,7 @@ internal sealed partial class NodeListText
 
     private int LineStart(int at) => at == 0 ? 0 : _text.LastIndexOf('\n', at - 1) + 1;
 
-    // Before the characters that end the line.
+    // Returns the offset at which the line ends, excluding the line terminator.
     private int LineEnd(int at)
     {
         var length = _text.AsSpan(at).IndexOf('\n');

@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary><c>mbr node stop</c>: a daemon leaves the cluster cleanly and ends; the command waits until it is gone.</summary>
+/// <summary>Implements <c>mbr node stop</c>, which asks a daemon to leave the cluster gracefully and waits until it has exited.</summary>
 internal static class NodeStopCommand
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
@@ -12,10 +12,10 @@ internal static class NodeStopCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var node = new Argument<string?>("NAME") { Description = "The node that is meant; refused when the daemon asked is another (default: the daemon's own).", Arity = ArgumentArity.ZeroOrOne };
-        var at = new Option<string?>("--at") { Description = "Where the daemon to stop is reached, when it is not the one of --socket: a path, or https://HOST:PORT.", HelpName = "PATH" };
-        var wait = new Option<string>("--wait") { Description = "How long to wait until it is gone.", HelpName = "DURATION", DefaultValueFactory = static _ => "30s" };
-        var command = new Command("stop", "Make a daemon leave the cluster and end: this node's, or with --at another's. Waits until it is gone from the view.") { node, at, wait };
+        var node = new Argument<string?>("NAME") { Description = "The node to stop, as a safety check: the command fails if the daemon belongs to another node (default: the daemon's node).", Arity = ArgumentArity.ZeroOrOne };
+        var at = new Option<string?>("--at") { Description = "The endpoint of the daemon to stop, if it differs from --socket: a socket path or https://HOST:PORT.", HelpName = "PATH" };
+        var wait = new Option<string>("--wait") { Description = "How long to wait for the daemon to exit.", HelpName = "DURATION", DefaultValueFactory = static _ => "30s" };
+        var command = new Command("stop", "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.") { node, at, wait };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Duration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
@@ -35,12 +35,12 @@ internal static class NodeStopCommand
                     json.WriteString("name", status.NodeName);
                     json.WriteBoolean("stopped", true);
                 },
-                $"{status.NodeName} has left the cluster and ended");
+                $"{status.NodeName} has left the cluster and its daemon has stopped");
             return ExitCode.Ok;
         });
     }
 
-    // The daemon itself is gone when nobody answers there, or one of another boot does; another daemon tells when the view is without it.
+    // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at --socket reports a view without the node.
     private static async Task UntilGoneAsync(
         CommandContext context, GetStatusResponse left, string place, string? watcher, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -81,7 +81,7 @@ internal static class NodeStopCommand
         }
         catch (CliException leaving) when (leaving.Entry == ErrorCatalogue.TimedOut || leaving.Entry == ErrorCatalogue.CertificateRefused)
         {
-            return true; // it is busy leaving, or closes a connection before its first answer: it has taken this certificate before
+            return true; // The daemon is still shutting down. It accepted this certificate earlier, so an apparent rejection is only a connection closed early.
         }
     }
 }

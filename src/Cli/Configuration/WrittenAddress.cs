@@ -4,10 +4,10 @@ using System.Net.Sockets;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Literal addresses that people type.</summary>
+/// <summary>Parses IP address literals entered by a user.</summary>
 internal static class WrittenAddress
 {
-    /// <summary>An address, or one with its port. Refuses what the system would read otherwise than it looks: <c>10.1</c> is 10.0.0.1 to it, and <c>010.0.0.1</c> is 8.0.0.1.</summary>
+    /// <summary>Parses an IP address with an optional port. Rejects misleading IPv4 forms: the system parser reads <c>10.1</c> as 10.0.0.1 and <c>010.0.0.1</c> as 8.0.0.1.</summary>
     public static bool TryRead(string text, [NotNullWhen(true)] out IPEndPoint? address) =>
         IPEndPoint.TryParse(text, out address) && (address.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == address.Address.ToString());
 }

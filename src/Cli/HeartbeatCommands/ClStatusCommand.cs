@@ -3,25 +3,25 @@ using Membership.V1;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary><c>cl_status</c>: one question about the cluster, answered in heartbeat's words and with its exit codes.</summary>
+/// <summary>Emulates heartbeat's <c>cl_status</c> command, including its output and exit codes.</summary>
 internal static class ClStatusCommand
 {
     private const string Usage = """
         Usage: cl_status <sub-command> [<options>] [<parameters>]
 
-        hbstatus [-v]                     whether the daemon of this machine runs
-        listnodes [-p|-n] [-v]            the nodes; -p: ping nodes only (there are none), -n: normal ones only
-        nodestatus <node>                 active, init (there, but not in the cluster) or dead
+        hbstatus [-v]                     whether the local daemon is running
+        listnodes [-p|-n] [-v]            list nodes; -p: ping nodes only (always empty), -n: normal nodes only
+        nodestatus <node>                 active, init (reachable, but not a cluster member) or dead
         nodetype <node>                   normal
-        nodeweight <node>                 its votes
+        nodeweight <node>                 the node's votes
         nodesite <node>                   always empty
-        listhblinks <node> [-v]           its links; -v: with their state
+        listhblinks <node> [-v]           list the node's links; -v: include their state
         hblinkstatus <node> <link>        up or dead
-        rscstatus                         what this node holds: none, local, foreign, all or transition
+        rscstatus                         resources held by this node: none, local, foreign, all or transition
         clientstatus <node> <client> [ms] always offline
         hbparameter -p <name>             hbversion or cluster
 
-        -m answers in sentences.
+        -m prints human-readable output.
 
         """;
 
@@ -40,7 +40,7 @@ internal static class ClStatusCommand
         new("hbparameter", "mp:", 0, static (answers, _) => answers.Parameter()),
     ];
 
-    /// <summary>Answers one question.</summary>
+    /// <summary>Runs one <c>cl_status</c> sub-command and returns its exit code.</summary>
     public static async Task<int> RunAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         var (output, error) = (context.Host.Out, context.Host.Error);
@@ -53,7 +53,7 @@ internal static class ClStatusCommand
             return Wrong($"{Escape.ForTerminal(arguments[0])}: invalid sub-command.");
         if (StatusOptions.Read(arguments.Skip(1), command.Letters, out var options) is { } problem)
             return Wrong(Escape.ForTerminal(problem));
-        if (options!.Words.Count < command.Parameters)   // read without a problem
+        if (options!.Words.Count < command.Parameters)   // Not null, because parsing succeeded.
             return Wrong("Not enough parameters.");
         try
         {
@@ -91,10 +91,10 @@ internal static class ClStatusCommand
             return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrNoneAsync(daemon, token));
         }, cancellationToken);
 
-    /// <summary>A question.</summary>
-    /// <param name="Name">Its word.</param>
-    /// <param name="Letters">Its options, as getopt has them.</param>
-    /// <param name="Parameters">How many words it needs; more are ignored.</param>
-    /// <param name="Answer">Writes the answer and returns the exit code.</param>
+    /// <summary>The definition of a <c>cl_status</c> sub-command.</summary>
+    /// <param name="Name">The sub-command's name on the command line.</param>
+    /// <param name="Letters">The accepted options, as a getopt option string.</param>
+    /// <param name="Parameters">The number of required positional arguments. Extra arguments are ignored.</param>
+    /// <param name="Answer">Writes the output and returns the exit code.</param>
     private sealed record SubCommand(string Name, string Letters, int Parameters, Func<StatusAnswers, IReadOnlyList<string>, int> Answer);
 }

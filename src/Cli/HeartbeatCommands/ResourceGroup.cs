@@ -3,12 +3,12 @@ using Membership.V1;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>What heartbeat has in one line of haresources: a resource that runs with no other one, and all that run with it.</summary>
-/// <param name="First">The one that the others follow wherever it goes.</param>
-/// <param name="Members">All of them, the first one included.</param>
+/// <summary>The equivalent of one line in heartbeat's haresources: a root resource and all resources colocated with it.</summary>
+/// <param name="First">The root resource, whose placement the other members follow.</param>
+/// <param name="Members">All resources in the group, including the root.</param>
 internal sealed record ResourceGroup(ResourceStatus First, IReadOnlyList<ResourceStatus> Members)
 {
-    /// <summary>The groups of a cluster, in the order of its configuration.</summary>
+    /// <summary>Groups the cluster's resources by colocation, in configuration order.</summary>
     public static IReadOnlyList<ResourceGroup> Of(ResourceTable table)
     {
         var byName = table.Resources.ToDictionary(static resource => resource.Name);
@@ -22,10 +22,10 @@ internal sealed record ResourceGroup(ResourceStatus First, IReadOnlyList<Resourc
         }
     }
 
-    /// <summary>Whether this is the node it prefers to all others. Without a preference it is at home nowhere, and foreign everywhere.</summary>
+    /// <summary>Returns whether the node is the group's first preference. A group without a preference is foreign on every node.</summary>
     public bool IsAtHomeOn(uint node) => First.Prefer.FirstOrDefault() == node;
 
-    /// <summary>What a node holds, in heartbeat's words.</summary>
+    /// <summary>Returns the <c>cl_status rscstatus</c> value for a node: none, local, foreign, all or transition.</summary>
     public static string HeldBy(uint node, ResourceTable table)
     {
         var groups = Of(table);
@@ -33,7 +33,7 @@ internal sealed record ResourceGroup(ResourceStatus First, IReadOnlyList<Resourc
             return "none";
         var here = groups.Where(group => group.First.Owner == node || group.First.Wanted == node).ToList();
         if (!table.Quorate || here.SelectMany(static group => group.Members).Any(static resource => !Settling.IsSettled(resource)))
-            return "transition";   // without quorum the table has the past: what ran here ends or has ended
+            return "transition";   // Without quorum the table is stale: this node's resources are stopping or have stopped.
         here.RemoveAll(group => group.First.Owner != node);
         if (here.Count == 0)
             return "none";

@@ -2,12 +2,12 @@ using Membership.Client;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary><c>hb_standby</c> and <c>hb_takeover</c>: the node of this daemon gives its groups away, or fetches those of the others. Neither waits until they have arrived.</summary>
+/// <summary>Emulates heartbeat's <c>hb_standby</c> and <c>hb_takeover</c>, which move resource groups away from or to this node. Neither waits for the moves to complete.</summary>
 internal static class StandbyCommands
 {
     private static readonly string[] Kinds = ["all", "foreign", "local", "failback"];
 
-    /// <summary>Gives away what this node has of a kind.</summary>
+    /// <summary>Runs <c>hb_standby</c>: moves the groups in the requested category away from this node.</summary>
     public static async Task<int> StandbyAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         if (KindOf(context, arguments) is not { } asked)
@@ -18,16 +18,16 @@ internal static class StandbyCommands
         foreach (var group in moves.GroupsOf(kind).Where(group => group.First.Wanted == moves.Self))
             await moves.GiveAwayAsync(group, cancellationToken);
         moves.ThrowIfAnyStays();
-        await context.Host.Error.WriteLineAsync($"Going standby [{kind}].");   // heartbeat writes it there, too, on a terminal
+        await context.Host.Error.WriteLineAsync($"Going standby [{kind}].");   // On a terminal, heartbeat also writes this to standard error.
         return ExitCode.Ok;
     }
 
-    /// <summary>Fetches what other nodes have of a kind.</summary>
+    /// <summary>Runs <c>hb_takeover</c>: moves the groups in the requested category to this node.</summary>
     public static async Task<int> TakeOverAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         if (KindOf(context, arguments) is not { } asked)
             return ExitCode.Failed;
-        var kind = asked == "failback" ? "all" : asked;   // what heartbeat's other node makes of that word
+        var kind = asked == "failback" ? "all" : asked;   // The peer node in heartbeat treats "failback" as "all".
         await using var daemon = await context.ConnectAsync(cancellationToken);
         var moves = await GroupMoves.BeginAsync(context, daemon, cancellationToken);
         foreach (var group in moves.GroupsOf(kind).Where(group => group.First.Wanted != 0))
@@ -41,7 +41,7 @@ internal static class StandbyCommands
         return ExitCode.Ok;
     }
 
-    // Null: the command line is wrong, which was said.
+    // Returns the requested category, or prints the usage and returns null if the arguments are invalid.
     private static string? KindOf(CommandContext context, IReadOnlyList<string> arguments)
     {
         var kind = arguments is [] ? "all" : arguments[0];

@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>The answers of <c>cl_status</c> from what a daemon says. Scripts read these words, and with -m people do.</summary>
+/// <summary>Prints the output of each <c>cl_status</c> sub-command from the daemon's status. Scripts parse the default output; -m selects human-readable output.</summary>
 internal sealed class StatusAnswers(GetStatusResponse status, ResourceTable resources, StatusOptions options, TextWriter output, TextWriter error)
 {
     private bool ForPeople => options.Letters.Contains('m');
@@ -23,7 +23,7 @@ internal sealed class StatusAnswers(GetStatusResponse status, ResourceTable reso
         if (ForPeople)
             output.WriteLine("The nodes are as follow:");
         if (options.Letters.Contains('p') && !options.Letters.Contains('n'))
-            return StatusExit.Yes;   // every node is a normal one
+            return StatusExit.Yes;   // There are no ping nodes.
         foreach (var node in status.Nodes)
         {
             output.WriteLine(IsVerbose ? $"\n{node.Name}\t{WordOf(node.State)}\t(nodetype: normal)" : node.Name);
@@ -67,7 +67,7 @@ internal sealed class StatusAnswers(GetStatusResponse status, ResourceTable reso
         return Cannot("Cannot get heartbeat link status", $"{name} has no link {Escape.ForTerminal(link)}; see cl_status listhblinks {name}", StatusExit.Unknown);
     });
 
-    /// <summary>Programs of heartbeat that sign on at a node: there are none.</summary>
+    /// <summary>Prints the status of a heartbeat API client. The result is always "offline", because such clients do not exist here.</summary>
     public int Client()
     {
         output.WriteLine("offline");
@@ -94,20 +94,20 @@ internal sealed class StatusAnswers(GetStatusResponse status, ResourceTable reso
             _ => null,
         };
         return value is null
-            ? Cannot($"Cannot get parameter {Escape.ForTerminal(name)}'s value", "it has no value here; mbr config show has the settings of this cluster", StatusExit.No)
+            ? Cannot($"Cannot get parameter {Escape.ForTerminal(name)}'s value", "the parameter is not supported; use mbr config show to see the cluster's settings", StatusExit.No)
             : Say(value, $"Heartbeat parameter {name}'s value: {value}");
     }
 
     private static string WordOf(NodeState state) => state switch
     {
         NodeState.Member => "active",
-        NodeState.HeldOut => "init",   // "up" would exit 0, and nothing can run there yet
+        NodeState.HeldOut => "init",   // Not "up", which would exit 0 although the node cannot run resources yet.
         _ => "dead",
     };
 
     private static string WordOf(bool isUp) => isUp ? "up" : "dead";
 
-    // A daemon has no links to its own node: those to the others are its own, and work as long as one of the others is reached.
+    // A daemon has no links to itself. For the local node, report its links to the peers: a link is up if it reaches at least one peer.
     private IEnumerable<(string Name, bool IsUp)> Links(NodeStatus node) =>
         (node.Node == status.Node ? status.Nodes.SelectMany(static other => other.Links) : node.Links)
             .GroupBy(static link => link.Name).Select(static same => (same.Key, same.Any(static link => link.State == LinkState.Up)));

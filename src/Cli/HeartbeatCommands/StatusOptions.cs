@@ -1,16 +1,16 @@
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>The words behind a sub-command of <c>cl_status</c>, read as getopt does: options of one letter anywhere, several behind one dash, a value attached or as the next word.</summary>
-/// <param name="Letters">The options that are there.</param>
-/// <param name="Value">Of the one option that has a value.</param>
-/// <param name="Words">What is no option.</param>
+/// <summary>The arguments of a <c>cl_status</c> sub-command, parsed as getopt does. Single-letter options may appear anywhere and may be combined after one dash. A value is either attached or the next argument.</summary>
+/// <param name="Letters">The option letters that were given.</param>
+/// <param name="Value">The value of the only option that takes one, or null.</param>
+/// <param name="Words">The positional arguments.</param>
 internal sealed record StatusOptions(IReadOnlySet<char> Letters, string? Value, IReadOnlyList<string> Words)
 {
-    /// <summary>Reads them.</summary>
-    /// <param name="arguments">The words.</param>
-    /// <param name="allowed">Letters; one with a colon behind it has a value.</param>
-    /// <param name="options">What was read; null where the result names a problem.</param>
-    /// <returns>What is wrong; null: nothing.</returns>
+    /// <summary>Parses the arguments of a <c>cl_status</c> sub-command.</summary>
+    /// <param name="arguments">The arguments after the sub-command's name.</param>
+    /// <param name="allowed">The getopt option string. A letter followed by a colon takes a value.</param>
+    /// <param name="options">The parsed options, or null if parsing failed.</param>
+    /// <returns>An error message, or null on success.</returns>
     public static string? Read(IEnumerable<string> arguments, string allowed, out StatusOptions? options)
     {
         options = null;

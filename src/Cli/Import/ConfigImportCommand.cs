@@ -8,7 +8,7 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Import;
 
-/// <summary><c>mbr config import</c>: files of another product become a configuration with a fresh key.</summary>
+/// <summary>Implements <c>mbr config import</c>, which converts a corosync, keepalived, heartbeat or ucarp configuration and generates a new cluster key.</summary>
 internal static class ConfigImportCommand
 {
     private static readonly TimeSpan LookUpLimit = TimeSpan.FromSeconds(3);
@@ -18,16 +18,16 @@ internal static class ConfigImportCommand
     {
         var sources = new Argument<string[]>("SOURCE")
         {
-            Description = "The folder of heartbeat (/etc/ha.d), a keepalived.conf, a corosync.conf, or a file or command line of ucarp. Of machines whose files differ name one each; behind a corosync.conf pacemaker's cib.xml, for its power devices.",
+            Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, a corosync.conf, or a ucarp file or command line. If the nodes have different files, give one source per node. To import fence devices, add Pacemaker's cib.xml after the corosync.conf.",
             Arity = ArgumentArity.ZeroOrMore,
             DefaultValueFactory = static _ => ["/etc/corosync/corosync.conf"],
         };
-        var output = new Option<string?>("--out") { Description = "Folder to write membership.yaml and the key to; existing files are not overwritten.", HelpName = "DIR" };
-        var cluster = new Option<string?>("--cluster") { Description = "Name of the cluster, instead of that in the files.", HelpName = "NAME" };
-        var nodes = new Option<string?>("--nodes") { Description = "The nodes, where the files do not say their addresses.", HelpName = "n1=10.0.0.1:5405,n2=..." };
-        var addresses = new Option<string[]>("--address") { Description = "Address of a host name in the files; may be given several times.", HelpName = "NAME=ADDRESS" };
+        var output = new Option<string?>("--out") { Description = "Directory to write membership.yaml and the cluster key to. Existing files are not overwritten.", HelpName = "DIR" };
+        var cluster = new Option<string?>("--cluster") { Description = "The cluster name. Overrides the name in the imported files.", HelpName = "NAME" };
+        var nodes = new Option<string?>("--nodes") { Description = "The nodes and their addresses, if the imported files do not contain them.", HelpName = "n1=10.0.0.1:5405,n2=..." };
+        var addresses = new Option<string[]>("--address") { Description = "The IP address of a host name used in the imported files. Can be repeated.", HelpName = "NAME=ADDRESS" };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("import", "Turn the configuration of heartbeat, keepalived, ucarp or corosync into one of ours: to standard output, or with --out to a folder, with a fresh key. Lines without a counterpart are named.")
+        var command = new Command("import", "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
         {
             sources, output, cluster, nodes, addresses, json,
         };
@@ -51,7 +51,7 @@ internal static class ConfigImportCommand
                 notes.AddRange(LinkNetworks.Mixed([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
                     .Select(text => new ImportNote(0, foreign.NamesAddresses ? NoteKind.Decision : NoteKind.Mistake, text)));
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
-                notes.Add(new ImportNote(0, NoteKind.Decision, $"passwords of power devices are not shown; write each alone into {string.Join(", ", secrets.Select(static secret => secret.File))} beside the new file, mode 0600, or import with --out, which does it"));
+                notes.Add(new ImportNote(0, NoteKind.Decision, $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
             notes = ImportNote.Ordered(notes);
             await WriteNotesAsync(host, foreign.Name, notes);
             if (configuration is null || notes.Exists(static note => note.IsMistake))
@@ -96,7 +96,7 @@ internal static class ConfigImportCommand
         });
     }
 
-    // Lines that are left out for one reason, as all about logging, are one line here: it must not hide the others. In the new file each has its own.
+    // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do not bury the others. The generated file lists each note separately.
     private static async Task WriteNotesAsync(CliHost host, string file, List<ImportNote> notes)
     {
         foreach (var same in notes.GroupBy(static note => (note.File, note.Kind, Reason: note.Text[Math.Max(0, note.Text.IndexOf(": ", StringComparison.Ordinal))..])))
@@ -109,9 +109,9 @@ internal static class ConfigImportCommand
 
     private static string Mark(NoteKind kind) => kind switch
     {
-        NoteKind.Mistake => "mistake: ",
-        NoteKind.Decision => "decide: ",
-        NoteKind.Difference => "differs: ",
+        NoteKind.Mistake => "error: ",
+        NoteKind.Decision => "action needed: ",
+        NoteKind.Difference => "changed: ",
         _ => "",
     };
 
@@ -119,7 +119,7 @@ internal static class ConfigImportCommand
     {
         var mistakes = notes.FindAll(static note => note.IsMistake);
         return new CliException(ErrorCatalogue.ImportFailed,
-            ("file", mistakes[0].File.Length > 0 ? mistakes[0].File : file), ("count", Counted.Of(mistakes.Count, "mistake")), ("place", mistakes[0].Line > 0 ? $"in line {mistakes[0].Line}" : "about the whole file"), ("problem", mistakes[0].Text));
+            ("file", mistakes[0].File.Length > 0 ? mistakes[0].File : file), ("count", Counted.Of(mistakes.Count, "error")), ("place", mistakes[0].Line > 0 ? $"in line {mistakes[0].Line}" : "about the whole file"), ("problem", mistakes[0].Text));
     }
 
     private static Dictionary<string, IReadOnlyList<IPAddress>> Addresses(string option, string[] given)
@@ -129,7 +129,7 @@ internal static class ConfigImportCommand
         {
             if (pair.Split('=', 2) is not [{ Length: > 0 } name, var text] || !WrittenAddress.TryRead(text, out var address) || address.Port != 0)
                 throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{option} {pair} is not NAME=ADDRESS"), ("help", "mbr config import --help"));
-            addresses[name] = [address.Address, .. addresses.GetValueOrDefault(name, [])];   // one on each network
+            addresses[name] = [address.Address, .. addresses.GetValueOrDefault(name, [])];   // A host may have one address per network.
         }
         return addresses;
     }
@@ -143,7 +143,7 @@ internal static class ConfigImportCommand
         {
             if (IPAddress.TryParse(name, out _))
             {
-                known[name] = []; // 010.0.0.1 would become 8.0.0.1
+                known[name] = []; // Do not resolve a numeric name: the resolver would read 010.0.0.1 as 8.0.0.1.
                 continue;
             }
             try
@@ -152,11 +152,11 @@ internal static class ConfigImportCommand
             }
             catch (SocketException)
             {
-                known[name] = []; // becomes a mistake with its line
+                known[name] = []; // The importer later reports the unresolved name as an error, with its line number.
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                known[name] = []; // the resolver takes too long: as unknown
+                known[name] = []; // The DNS lookup timed out, so treat the name as unresolved.
             }
         }
         return known;

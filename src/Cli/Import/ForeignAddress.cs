@@ -3,9 +3,9 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Addresses as other products write them.</summary>
+/// <summary>Parses IP addresses found in imported configuration files.</summary>
 internal static class ForeignAddress
 {
-    /// <summary>A whole address without brackets or port; null where the text is something else.</summary>
+    /// <summary>Parses a complete IP address without brackets or a port. Returns null for any other text.</summary>
     public static IPAddress? Parse(string text) => !text.Contains('[', StringComparison.Ordinal) && NodeAddress.TryRead(text, out var address) ? address : null;
 }

@@ -4,22 +4,22 @@ using Membership.Cli.Import.Routers;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Reads the files of another product, and finds out which one it is: by their names, else by what stands in them.</summary>
+/// <summary>Reads the files to import and detects which product they belong to, first by file name and then by content.</summary>
 internal static class ForeignFiles
 {
     private const int BytesMax = CorosyncFile.BytesMax;
     private const string KeepalivedName = "keepalived.conf";
     private const string CorosyncName = "corosync.conf";
     private const string UcarpCommon = "vip-common.conf";
-    private const string RouterKey = "that of VRRP and CARP is a password that everybody on the network can read or guess";
+    private const string RouterKey = "VRRP and CARP passwords can be read or guessed by anyone on the network";
 
-    /// <summary>Reads what was named: one file or folder, that of each machine, or a command line of ucarp.</summary>
-    /// <exception cref="CliException">Nothing there can be read, or nobody knows its form.</exception>
+    /// <summary>Reads the import sources: one file or directory, one per node, or a ucarp command line.</summary>
+    /// <exception cref="CliException">A source cannot be read, or its format is not recognized.</exception>
     public static async Task<IForeignConfiguration> ReadAsync(string[] sources, ThisMachine machine, List<ImportNote> notes, CancellationToken cancellationToken)
     {
         var words = sources is [var line] && line.Contains(' ', StringComparison.Ordinal) && !File.Exists(line) ? [.. UcarpFile.ShellWords(line)] : sources;
         if (words.Length > 1 && Path.GetFileName(words[0]) == "ucarp")
-            return new RouterConfiguration("the command line of ucarp", RouterKey, UcarpImport.Run("ucarp", [UcarpFile.Command("ucarp", 1, words[1..])], notes, machine));
+            return new RouterConfiguration("the ucarp command line", RouterKey, UcarpImport.Run("ucarp", [UcarpFile.Command("ucarp", 1, words[1..])], notes, machine));
         if (sources.Any(static source => File.Exists(Path.Combine(source, HeartbeatHost.Main)) || Path.GetFileName(source) is HeartbeatHost.Main or HeartbeatHost.Resources or HeartbeatHost.Secrets))
             return new HeartbeatConfiguration([.. await Task.WhenAll(HeartbeatSources(sources, notes)
                 .Select(source => ReadHeartbeatAsync(source, cancellationToken)))]);
@@ -49,7 +49,7 @@ internal static class ForeignFiles
         return ReadCorosync(sources, files, texts, notes);
     }
 
-    // One corosync.conf and at most one file of Pacemaker, in any order.
+    // Accepts one corosync.conf and at most one Pacemaker configuration, in either order.
     private static CorosyncConfiguration ReadCorosync(string[] sources, List<string> files, byte[][] texts, List<ImportNote> notes)
     {
         static CliException Usage(string problem) =>
@@ -58,12 +58,12 @@ internal static class ForeignFiles
         var isPacemaker = Enumerable.Range(0, texts.Length).ToLookup(index => PacemakerFile.Is(ForeignText.Decode(texts[index])));
         var (own, manager) = (isPacemaker[false].ToList(), isPacemaker[true].ToList());
         if (own.Count == 0)
-            throw Usage($"{sources[0]} comes from Pacemaker, which does not have the addresses of the nodes; name the corosync.conf too");
+            throw Usage($"{sources[0]} is a Pacemaker configuration, which does not contain the node addresses; specify the corosync.conf too");
         if (own.Count > 1)
-            throw Usage($"{sources[own[1]]} is one more file; a corosync.conf is the same on all nodes. "
-                + $"For the fence devices of Pacemaker, {PacemakerFile.Export}");
+            throw Usage($"{sources[own[1]]} is an extra file; specify only one corosync.conf, because it is the same on all nodes. "
+                + $"To import Pacemaker's fence devices, {PacemakerFile.Export}");
         if (manager.Count > 1)
-            throw Usage($"{sources[manager[1]]} is a second file of Pacemaker; {PacemakerFile.Export}");
+            throw Usage($"{sources[manager[1]]} is a second Pacemaker configuration; {PacemakerFile.Export}");
         return new CorosyncConfiguration(sources[own[0]], CorosyncFile.Read(texts[own[0]], notes))
         {
             Pacemaker = manager is [var index] ? PacemakerFile.Read(files[index], ForeignText.Decode(texts[index]), notes) : null,
@@ -74,7 +74,7 @@ internal static class ForeignFiles
     {
         var others = sources.Where(static source => File.Exists(source)
             && Path.GetFileName(source) is not (HeartbeatHost.Main or HeartbeatHost.Resources or HeartbeatHost.Secrets)).ToList();
-        const string Unread = "not imported: with heartbeat only ha.cf, haresources and authkeys are read";
+        const string Unread = "not imported: the heartbeat importer reads only ha.cf, haresources and authkeys";
         notes.AddRange(others.Select(static other => new ImportNote(0, NoteKind.Decision, Unread) { File = other }));
         return sources.Where(source => !others.Contains(source));
     }
@@ -83,20 +83,20 @@ internal static class ForeignFiles
         Directory.EnumerateFiles(folder, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommon)
             .Order(StringComparer.Ordinal);
 
-    // A folder stands for the configuration in it.
+    // If the source is a directory, returns the configuration file in it.
     private static string FileIn(string source)
     {
         if (!Directory.Exists(source))
             return source;
         var known = new[] { KeepalivedName, CorosyncName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
             ?? UcarpFilesIn(source).FirstOrDefault();
-        return known ?? throw new CliException(ErrorCatalogue.CannotRead, ("file", source), ("detail", $"it has neither {HeartbeatHost.Main} nor {KeepalivedName}, {CorosyncName} or vip-001.conf"));
+        return known ?? throw new CliException(ErrorCatalogue.CannotRead, ("file", source), ("detail", $"the directory contains none of {HeartbeatHost.Main}, {KeepalivedName}, {CorosyncName} and vip-001.conf"));
     }
 
-    // What all addresses of a machine have in common stands in a file of its own.
+    // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.
     private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(string file, byte[] bytes, CancellationToken cancellationToken)
     {
-        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommon); // a file has a folder
+        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommon); // The full path of a file always has a directory.
         var text = ForeignText.Decode(bytes);
         if (Path.GetFileName(file).StartsWith("vip-", StringComparison.Ordinal) && File.Exists(common))
             text += "\n" + string.Join('\n', ForeignText.Decode(await ReadAsync(common, cancellationToken)).Split('\n').Where(line => line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
@@ -105,7 +105,7 @@ internal static class ForeignFiles
 
     private static async Task<HeartbeatHost> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)
     {
-        var folder = Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source))!; // a file has a folder
+        var folder = Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source))!; // The full path of a file always has a directory.
         string PathOf(string file) => Path.Combine(folder, file);
         async Task<byte[]?> TryReadAsync(string file) => File.Exists(PathOf(file)) ? await ReadAsync(PathOf(file), cancellationToken) : null;
 
@@ -128,7 +128,7 @@ internal static class ForeignFiles
             var length = await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
             return length <= BytesMax
                 ? bytes[..length]
-                : throw new CliException(ErrorCatalogue.CannotRead, ("file", file), ("detail", $"it has more than {BytesMax} bytes, which no configuration has"));
+                : throw new CliException(ErrorCatalogue.CannotRead, ("file", file), ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -1,24 +1,22 @@
 namespace Membership.Cli.Import;
 
-/// <summary>One named value of an imported file.</summary>
-/// <param name="Origin">Its line, without the value: that may be a secret.</param>
+/// <summary>A named setting in an imported file.</summary>
+/// <param name="Origin">The source line, with the value omitted because it may be a secret.</param>
 internal sealed record ForeignSetting(OriginalLine Origin, string Name, string Value);
 
-/// <summary>
-/// Settings that can be read only by taking them out, so that <see cref="Unused"/> lists exactly what an import has ignored.
-/// </summary>
+/// <summary>A set of imported settings in which reading a setting consumes it, so that <see cref="Unused"/> lists exactly what the import ignored.</summary>
 internal sealed class ForeignSettings(IEnumerable<ForeignSetting> settings)
 {
     private readonly List<ForeignSetting> _unused = [.. settings];
     private readonly List<string> _conflicts = [];
 
-    /// <summary>The settings that nobody has taken.</summary>
+    /// <summary>The settings that have not been consumed.</summary>
     public IReadOnlyList<ForeignSetting> Unused => _unused;
 
-    /// <summary>Names for which <see cref="Take"/> found different values.</summary>
+    /// <summary>The names of the settings for which <see cref="Take"/> found conflicting values.</summary>
     public IReadOnlyList<string> Conflicts => _conflicts;
 
-    /// <summary>Takes one setting that may be written under several names. Null: it is absent or empty.</summary>
+    /// <summary>Consumes a setting that may appear under several names. Returns its value, or null if it is absent or empty.</summary>
     public string? Take(params string[] names)
     {
         var found = TakeAll(setting => names.Contains(setting.Name));
@@ -27,7 +25,7 @@ internal sealed class ForeignSettings(IEnumerable<ForeignSetting> settings)
         return found.Count == 0 ? null : found[0].Value;
     }
 
-    /// <summary>Takes all matching settings that have a value, in the order of the file.</summary>
+    /// <summary>Consumes and returns all matching settings that have a value, in file order.</summary>
     public List<ForeignSetting> TakeAll(Func<ForeignSetting, bool> matches)
     {
         bool IsTaken(ForeignSetting setting) => setting.Value.Length > 0 && matches(setting);

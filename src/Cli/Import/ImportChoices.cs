@@ -3,34 +3,34 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>What the operator and this machine say beside the files.</summary>
-/// <param name="Cluster">Name of the cluster; null: that of the file.</param>
-/// <param name="Nodes">The nodes, where the files do not name them with their addresses; else empty.</param>
-/// <param name="Addresses">Addresses of the host names in the files, all that were found.</param>
+/// <summary>The inputs to an import other than the files: command-line options and facts about the local host.</summary>
+/// <param name="Cluster">The cluster name, or null to use the name in the files.</param>
+/// <param name="Nodes">The nodes given with <c>--nodes</c>, for files that lack node addresses. Empty if the option was not given.</param>
+/// <param name="Addresses">All known IP addresses of each host name in the files.</param>
 internal sealed record ImportChoices(string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
 {
-    /// <summary>The machine on which the import runs; it may be one of the nodes.</summary>
+    /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
     public ThisMachine Machine { get; init; } = ThisMachine.Unknown;
 
-    /// <summary>The parameters that the fence agents of this machine accept, by agent.</summary>
+    /// <summary>The parameter names accepted by each locally installed fence agent, keyed by agent name.</summary>
     public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
 }
 
-/// <summary>Files of another product, read and waiting for what the operator and this machine add.</summary>
+/// <summary>The parsed configuration of another product, ready to be translated.</summary>
 internal interface IForeignConfiguration
 {
-    /// <summary>The files that were read, for sentences about all of them.</summary>
+    /// <summary>A display name for the imported files, used in messages that do not refer to a specific file.</summary>
     string Name { get; }
 
-    /// <summary>Host names whose addresses the translation needs.</summary>
+    /// <summary>The host names that must be resolved before translation.</summary>
     IReadOnlyList<string> HostNames { get; }
 
-    /// <summary>Fence agents whose parameters the translation checks.</summary>
+    /// <summary>The fence agents whose parameters are validated during translation.</summary>
     IEnumerable<string> Agents => [];
 
-    /// <summary>The files themselves have the address of each node on each link: where those lie in two networks it was so before.</summary>
+    /// <summary>Whether the files specify every node's address on every link. If so, a link that spans two networks already existed and is not an import error.</summary>
     bool NamesAddresses => false;
 
-    /// <summary>The configuration, or null with at least one mistake among <paramref name="notes"/>. The same inputs give the same answer.</summary>
+    /// <summary>Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.</summary>
     ImportedConfiguration? Translate(ImportChoices choices, List<ImportNote> notes);
 }

@@ -1,43 +1,43 @@
 namespace Membership.Cli.Import;
 
-/// <summary>A line of a file that is imported, as it stands there.</summary>
-/// <param name="File">Its path, as the operator named it.</param>
-/// <param name="Number">From 1.</param>
-/// <param name="Text">Without comments and blanks around it.</param>
+/// <summary>A source line of an imported file.</summary>
+/// <param name="File">The file's path, as the operator specified it.</param>
+/// <param name="Number">The 1-based line number.</param>
+/// <param name="Text">The line's text, without comments and surrounding whitespace.</param>
 internal sealed record OriginalLine(string File, int Number, string Text);
 
-/// <summary>What a note asks of the operator, the most urgent first: so they stand on the screen and in the new file.</summary>
+/// <summary>The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.</summary>
 internal enum NoteKind
 {
-    /// <summary>To repair: without it there is no configuration.</summary>
+    /// <summary>An error that must be fixed before a configuration can be generated.</summary>
     Mistake,
 
-    /// <summary>To decide, or to do by hand: without it something is missing, stays behind or does harm.</summary>
+    /// <summary>The operator must make a decision or take a manual step. Otherwise something is missing, is not migrated or causes harm.</summary>
     Decision,
 
-    /// <summary>Works differently from now on.</summary>
+    /// <summary>The imported configuration behaves differently from the original.</summary>
     Difference,
 
-    /// <summary>Good to know; nothing has to be done.</summary>
+    /// <summary>The note is informational and requires no action.</summary>
     Information,
 }
 
-/// <summary>Something the operator has to know about a line.</summary>
-/// <param name="Line">From 1; 0 for the file as a whole.</param>
-/// <param name="Kind">What it asks of the operator.</param>
-/// <param name="Text">One sentence.</param>
+/// <summary>An error, warning or remark about an imported line, shown to the operator.</summary>
+/// <param name="Line">The 1-based line number, or 0 if the note applies to the whole file.</param>
+/// <param name="Kind">The severity of the note.</param>
+/// <param name="Text">The message.</param>
 internal sealed record ImportNote(int Line, NoteKind Kind, string Text)
 {
-    /// <summary>Where the line is, if several files are read; empty: in the one that was named.</summary>
+    /// <summary>The file that contains the line, when several files are read. Empty for the file named on the command line.</summary>
     public string File { get; init; } = "";
 
-    /// <summary>Without repair there is no configuration.</summary>
+    /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
     public bool IsMistake => Kind == NoteKind.Mistake;
 
-    /// <summary>One about a line of a file.</summary>
+    /// <summary>Creates a note about a source line.</summary>
     public static ImportNote At(OriginalLine at, NoteKind kind, string text) => new(at.Number, kind, text) { File = at.File };
 
-    /// <summary>What the operator has to decide first, then what differs, then the rest; each in the order of the files.</summary>
+    /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
     public static List<ImportNote> Ordered(IEnumerable<ImportNote> notes) =>
         [.. notes.OrderBy(static note => note.Kind).ThenBy(static note => note.File, StringComparer.Ordinal).ThenBy(static note => note.Line)];
 }

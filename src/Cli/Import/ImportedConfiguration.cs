@@ -5,80 +5,80 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>A node as it goes into the new configuration.</summary>
+/// <summary>A node in the generated configuration.</summary>
 internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoint> Links, ulong Votes)
 {
-    /// <summary>The lines that it was made of.</summary>
+    /// <summary>The source lines from which the node was derived.</summary>
     public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
 
-    /// <summary>The files have no name for it, so the import made one up.</summary>
+    /// <summary>Whether the importer generated the node's name because the imported files contain none.</summary>
     public bool HasGeneratedName { get; init; }
 
-    /// <summary>Its id as the files have it; null: they have none.</summary>
+    /// <summary>The node id in the imported files, or null if they specify none.</summary>
     public string? OriginalId { get; init; }
 
-    /// <summary>What cuts its power: levels, the devices of one are off together.</summary>
+    /// <summary>The node's fence devices, grouped into levels. All devices in a level must be off for the level to succeed.</summary>
     public IReadOnlyList<IReadOnlyList<ImportedDevice>> Fence { get; init; } = [];
 }
 
-/// <summary>What the files of another product say, in our terms.</summary>
+/// <summary>The result of an import: another product's configuration translated to Membership settings.</summary>
 internal sealed record ImportedConfiguration
 {
-    /// <summary>Name of the cluster.</summary>
+    /// <summary>The cluster name.</summary>
     public required string Cluster { get; init; }
 
-    /// <summary>What it was made from, as it reads after "made from".</summary>
+    /// <summary>A noun phrase that describes the imported files. It follows "imported from" in the generated file's header.</summary>
     public required string Source { get; init; }
 
-    /// <summary>Why the old key does not go on, as a sentence.</summary>
+    /// <summary>A clause that explains why the old key is not reused, for a comment in the generated file.</summary>
     public required string OldKey { get; init; }
 
-    /// <summary>Token timeout, ms; null: the profile lan.</summary>
+    /// <summary>The token timeout in milliseconds, or null to use the <c>lan</c> timing profile.</summary>
     public long? TokenMs { get; init; }
 
-    /// <summary>Consensus timeout, ms; null: 1.2 x token.</summary>
+    /// <summary>The consensus timeout in milliseconds, or null for the default of 1.2 times the token timeout.</summary>
     public long? ConsensusMs { get; init; }
 
-    /// <summary>The lines that the timing was made of.</summary>
+    /// <summary>The source lines from which the timing settings were derived.</summary>
     public IReadOnlyList<OriginalLine> TimingOrigins { get; init; } = [];
 
-    /// <summary>passive, active or round-robin; null: not said.</summary>
+    /// <summary>The link policy (passive, active or round-robin), or null if unspecified.</summary>
     public string? LinkPolicy { get; init; }
 
-    /// <summary>Priority of each link; empty: equal.</summary>
+    /// <summary>The priority of each link. Empty if all links have equal priority.</summary>
     public IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
-    /// <summary>The quorum section, key and value, in order.</summary>
+    /// <summary>The keys and values of the <c>quorum</c> section, in output order.</summary>
     public required IReadOnlyList<(string Key, string Value)> Quorum { get; init; }
 
-    /// <summary>The lines that the quorum section was made of.</summary>
+    /// <summary>The source lines from which the <c>quorum</c> section was derived.</summary>
     public IReadOnlyList<OriginalLine> QuorumOrigins { get; init; } = [];
 
-    /// <summary>fencing.delay; null: the default.</summary>
+    /// <summary>The value of <c>fencing.delay</c>, or null for the default.</summary>
     public TimeSpan? FencingDelay { get; init; }
 
-    /// <summary>All nodes, ascending by id.</summary>
+    /// <summary>All nodes, in ascending id order.</summary>
     public required IReadOnlyList<ImportedNode> Nodes { get; init; }
 
-    /// <summary>What the cluster runs, in the order of the files.</summary>
+    /// <summary>The cluster's resources, in the order of the imported files.</summary>
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
-    /// <summary>Passwords of power devices, each in a file beside the configuration.</summary>
+    /// <summary>The fence device passwords, each of which is written to its own file next to the configuration.</summary>
     public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).SelectMany(static device => device.Secrets).Select(static secret => secret.File).Distinct()];
 
-    /// <summary>What the operator has to know about all resources; each line is a comment above them.</summary>
+    /// <summary>Remarks that apply to all resources. Each becomes a comment line above the <c>resources</c> section.</summary>
     public IReadOnlyList<string> Remarks { get; init; } = [];
 
-    /// <summary>The configuration file with the notes as comments.</summary>
+    /// <summary>Renders the YAML configuration file, with the import notes as comments.</summary>
     public string Render(IReadOnlyList<ImportNote> notes)
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            # Configuration of the cluster "{Cluster}", made from {Comment(Source)}: the same file on every node, as /etc/membership/membership.yaml.
+            # Configuration of the cluster "{Cluster}", imported from {Comment(Source)}. Install the same file on every node as /etc/membership/membership.yaml.
             # Check it with: mbr config check FILE
             cluster: "{Cluster}"
 
-            # Beside this file; mode 0600, or the daemon refuses to start. A new key: {OldKey}.
+            # The cluster key, relative to this file. The daemon requires mode 0600. The key is new: {OldKey}.
             key_file: "{Cluster}.key"
 
 
@@ -109,10 +109,10 @@ internal sealed record ImportedConfiguration
         return text.ToString();
     }
 
-    /// <summary>A text in double quotes, as YAML and JSON read it.</summary>
+    /// <summary>Formats text as a double-quoted string that is valid in both YAML and JSON.</summary>
     public static string Quote(string text)
     {
-        // Not as JSON is written elsewhere: two \u for one letter are JSON, but no YAML.
+        // The usual JSON writer is not used here, because it escapes a non-BMP character as a \u surrogate pair, which is invalid in YAML.
         var quoted = new StringBuilder("\"");
         foreach (var rune in text.EnumerateRunes())
             if (rune.Value is '"' or '\\')
@@ -126,9 +126,9 @@ internal sealed record ImportedConfiguration
 
     private string Heading(NoteKind kind) => kind switch
     {
-        NoteKind.Decision => "For you to decide or to do:",
-        NoteKind.Difference => "Different from before:",
-        _ => $"Lines of {Comment(Source.StartsWith("a ", StringComparison.Ordinal) ? Source[2..] : Source)} without a counterpart:",
+        NoteKind.Decision => "Action needed:",
+        NoteKind.Difference => "Changed behavior:",
+        _ => $"Lines of {Comment(Source.StartsWith("a ", StringComparison.Ordinal) ? Source[2..] : Source)} that have no equivalent:",
     };
 
     private void AppendResources(StringBuilder text)

@@ -3,22 +3,22 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>A device that cuts the power of a node, as it goes into the new configuration.</summary>
-/// <param name="Origin">The line that it was made from.</param>
-/// <param name="Agent">The fence agent that speaks to it.</param>
-/// <param name="Parameters">For the agent, in order, without secrets.</param>
+/// <summary>A fence device of one node in the generated configuration.</summary>
+/// <param name="Origin">The source line from which the device was derived.</param>
+/// <param name="Agent">The fence agent that controls the device.</param>
+/// <param name="Parameters">The agent's parameters in output order, excluding secrets.</param>
 internal sealed record ImportedDevice(OriginalLine Origin, string Agent, IReadOnlyList<(string Key, string Value)> Parameters)
 {
-    /// <summary>Parameters whose values are in files of their own.</summary>
+    /// <summary>The secret parameters, whose values are stored in separate files.</summary>
     public IReadOnlyList<(string Key, ImportedSecret File)> Secrets { get; init; } = [];
 
-    /// <summary>Null: the default.</summary>
+    /// <summary>The device's power-off timeout (<c>off_within</c>), or null for the default.</summary>
     public TimeSpan? OffWithin { get; init; }
 
-    /// <summary>A fenced node is not switched on again.</summary>
+    /// <summary>Whether a fenced node stays powered off instead of being powered on again.</summary>
     public bool StaysOff { get; init; }
 
-    /// <summary>It as YAML.</summary>
+    /// <summary>The device as a YAML flow mapping.</summary>
     public string Text
     {
         get

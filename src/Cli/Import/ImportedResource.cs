@@ -1,16 +1,16 @@
 namespace Membership.Cli.Import;
 
-/// <summary>A resource as it goes into the new configuration.</summary>
-/// <param name="Name">Unique.</param>
-/// <param name="Type">As in the configuration.</param>
+/// <summary>A resource in the generated configuration.</summary>
+/// <param name="Name">The resource name, unique within the cluster.</param>
+/// <param name="Type">The value of the resource's <c>type</c> key.</param>
 internal sealed record ImportedResource(string Name, string Type)
 {
-    /// <summary>What is said of it, key and value as YAML, in order.</summary>
+    /// <summary>The resource's settings as keys and YAML-formatted values, in output order.</summary>
     public IReadOnlyList<(string Key, string Value)> Words { get; init; } = [];
 
-    /// <summary>The lines that it was made of.</summary>
+    /// <summary>The source lines from which the resource was derived.</summary>
     public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
 
-    /// <summary>The same with more words behind those it has.</summary>
+    /// <summary>Returns a copy of the resource with the given settings appended.</summary>
     public ImportedResource With(params (string Key, string Value)[] words) => this with { Words = [.. Words, .. words] };
 }

@@ -6,7 +6,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Asks the fence agents of this machine which parameters they accept. Printing metadata contacts no device.</summary>
+/// <summary>Queries the locally installed fence agents for the parameters they accept. The metadata action does not contact any device.</summary>
 internal static class InstalledAgents
 {
     private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
@@ -14,9 +14,7 @@ internal static class InstalledAgents
     private static readonly XmlReaderSettings Plain =
         new() { Async = true, DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = 1024 * 1024 };
 
-    /// <summary>
-    /// The parameters of each known agent that is installed and answers. All parameters of the others are passed on unchecked.
-    /// </summary>
+    /// <summary>Returns the parameter names of each known agent that is installed and prints metadata. Parameters of all other agents are imported without validation.</summary>
     public static async Task<IReadOnlyDictionary<string, IReadOnlySet<string>>> AskAsync(
         IEnumerable<string> agents, ThisMachine machine, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -43,7 +41,7 @@ internal static class InstalledAgents
         }
         catch (Win32Exception)
         {
-            return null;   // config check reports an agent that cannot run
+            return null;   // mbr config check reports agents that cannot be run.
         }
         try
         {
@@ -55,7 +53,7 @@ internal static class InstalledAgents
         }
         catch (Exception error) when (error is XmlException or TimeoutException)
         {
-            return null;   // and one that prints no metadata
+            return null;   // mbr config check reports agents that print no metadata.
         }
         finally
         {

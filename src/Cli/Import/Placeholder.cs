@@ -2,22 +2,22 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Gaps that a template leaves for a value: a file with one is not what a machine reads.</summary>
+/// <summary>Detects template placeholders and masked values, which show that a file is not the one actually deployed on a node.</summary>
 internal static partial class Placeholder
 {
-    /// <summary>A mistake for each line with a gap; none: the file is no template.</summary>
-    /// <param name="lines">Without comments.</param>
+    /// <summary>Returns an error for each line that contains a template placeholder. The result is empty if the file is not a template.</summary>
+    /// <param name="lines">The source lines, with comments removed.</param>
     public static IReadOnlyList<ImportNote> Find(IEnumerable<OriginalLine> lines) =>
     [
         .. lines.Select(static line => (Line: line, Gap: Gap().Match(line.Text))).Where(static each => each.Gap.Success)
-            .Select(static each => ImportNote.At(each.Line, NoteKind.Mistake, $"{each.Gap.Value} is a gap in a template; import the file as it lies on the machine, or write the value there")),
+            .Select(static each => ImportNote.At(each.Line, NoteKind.Mistake, $"{each.Gap.Value} is a template placeholder; import the file deployed on the node, or replace the placeholder with its value")),
     ];
 
-    /// <summary>Whether a value is a mask or a placeholder, and not what the device expects.</summary>
-    /// <param name="isSecret">Reports and guides also replace secrets with words.</param>
+    /// <summary>Returns whether a value is masked or a placeholder rather than the real value that the device expects.</summary>
+    /// <param name="isSecret">Whether the value is a secret. If so, substitutes used in reports and guides, such as "redacted", are also detected.</param>
     public static bool StandsForValue(string value, bool isSecret) => Mask().IsMatch(value) || (isSecret && SecretMask().IsMatch(value));
 
-    // lrm:// is what cibsecret leaves in the CIB. Typographic quotes come from web pages, and do not quote.
+    // cibsecret replaces secrets in the CIB with lrm://. Typographic quotes indicate text pasted from a web page and do not work as quotes.
     [GeneratedRegex(@"^(\*+|[\u2022\u25cf]+|\.\.\.|\u2026|lrm://|<[\w -]+>|\$\{\w+\}|\$[A-Z_]+|\$\(.*\)|\{\{.*|\{%.*|<%.*|[\u201c\u201e\u2018].*)$|\*{4}")]
     private static partial Regex Mask();
 

@@ -4,17 +4,17 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Builds the fence device of one node from an imported device. Secrets go into files, each value once.</summary>
+/// <summary>Builds per-node fence devices from imported device definitions. Each distinct secret is assigned to one file.</summary>
 internal sealed partial class PowerDevices
 {
     private readonly Dictionary<string, ImportedSecret> _secrets = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a parameter must stay out of the readable configuration.</summary>
+    /// <summary>Returns whether a parameter is a secret that must be kept out of the world-readable configuration file.</summary>
     public static bool IsSecret(string key, string value) => FenceAgents.IsSecret(key) || UrlWithPassword().IsMatch(value);
 
-    /// <summary>The device for one node.</summary>
-    /// <param name="plugin">As it was read.</param>
-    /// <param name="plug">Selects the node, if the device serves several.</param>
+    /// <summary>Builds the fence device entry for one node.</summary>
+    /// <param name="plugin">The imported device definition.</param>
+    /// <param name="plug">The plug that selects the node, if the device serves several nodes.</param>
     public ImportedDevice For(PowerPlugin plugin, string plug)
     {
         IReadOnlyList<(string Key, string Value)> all = plugin.PlugParameter is { } key

@@ -1,30 +1,28 @@
 namespace Membership.Cli.Import;
 
-/// <summary>A fence device of heartbeat or Pacemaker, in the terms of a fence agent, before it is assigned to nodes.</summary>
-/// <param name="Origin">Its line, without parameters.</param>
-/// <param name="Agent">The fence agent.</param>
+/// <summary>A heartbeat or Pacemaker fence device, translated to fence agent parameters but not yet assigned to nodes.</summary>
+/// <param name="Origin">The source line, with the parameters omitted.</param>
+/// <param name="Agent">The name of the fence agent.</param>
 internal sealed record PowerPlugin(OriginalLine Origin, string Agent)
 {
-    /// <summary>
-    /// The nodes that it fences, as the file spells them, each with its plug if one is mapped. Empty: the file names none.
-    /// </summary>
+    /// <summary>The nodes that the device fences, spelled as in the imported file, each with its mapped plug if any. Empty if the file lists no nodes.</summary>
     public IReadOnlyList<(string Node, string? Plug)> Targets { get; init; } = [];
 
-    /// <summary>Parameters for the agent, secrets included.</summary>
+    /// <summary>The fence agent's parameters, including secrets.</summary>
     public IReadOnlyList<(string Key, string Value)> Parameters { get; init; } = [];
 
-    /// <summary>The parameter that selects the node. Null: the device always switches the same machine.</summary>
+    /// <summary>The name of the agent parameter that selects the target node, or null if the device always controls the same host.</summary>
     public string? PlugParameter { get; init; }
 
-    /// <summary>The plug that <see cref="Parameters"/> select, if they select one.</summary>
+    /// <summary>The plug that is hard-coded in <see cref="Parameters"/>, or null if there is none.</summary>
     public string? FixedPlug { get; init; }
 
-    /// <summary>The time that it needs. Null: the default is enough, or nothing is known.</summary>
+    /// <summary>The device's power-off timeout (<c>off_within</c>), or null if it is unknown or the default is sufficient.</summary>
     public TimeSpan? OffWithin { get; init; }
 
-    /// <summary>How long the old cluster waited before it used the device.</summary>
+    /// <summary>The fencing delay that the original cluster applied before using the device.</summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>A fenced node is not switched on again.</summary>
+    /// <summary>Whether a fenced node stays powered off instead of being powered on again.</summary>
     public bool StaysOff { get; init; }
 }

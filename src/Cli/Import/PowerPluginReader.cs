@@ -6,11 +6,11 @@ namespace Membership.Cli.Import;
 /// <summary>
 /// Reads the settings of one fence device. Each setting is translated, passed on to the agent, or reported as not imported.
 /// </summary>
-/// <param name="report">Takes the notes about the device. They never quote the value of a setting that may be a secret.</param>
+/// <param name="report">Receives the notes about the device. Notes never quote a value that may be a secret.</param>
 internal sealed partial class PowerPluginReader(
     OriginalLine origin, string type, ForeignSettings settings, Action<NoteKind, string> report)
 {
-    /// <summary>Agents for the management board of one machine: the address selects the machine.</summary>
+    /// <summary>The fence agents for a single host's BMC (management controller), where the device address alone identifies the host.</summary>
     private static readonly string[] Boards =
     [
         "fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_imm", "fence_ilo", "fence_ilo2", "fence_ilo3", "fence_ilo4",
@@ -18,9 +18,7 @@ internal sealed partial class PowerPluginReader(
         "fence_amt_ws", "fence_drac", "fence_drac5", "fence_redfish", "fence_rsa", "fence_rsb",
     ];
 
-    /// <summary>
-    /// Names that are not passed on: Pacemaker's own, those that the configuration refuses, and its own keys of a device.
-    /// </summary>
+    /// <summary>Parameters that are not passed to the agent: Pacemaker's own, those that the daemon rejects, and the reserved keys of a device entry in membership.yaml.</summary>
     private static readonly string[] Withheld =
     [
         "priority", "provides", "requires", "action", "option", "method", "help", "version", "delay", "password", "passwd",
@@ -30,22 +28,22 @@ internal sealed partial class PowerPluginReader(
     private static readonly char[] ListSeparators = [' ', '\t', ',', ';'];
     private static readonly char[] MapSeparators = [' ', '\t', ';'];
 
-    /// <summary>stonith-timeout of the cluster, if it is set.</summary>
+    /// <summary>The cluster-wide <c>stonith-timeout</c>, or null if it is not set.</summary>
     public TimeSpan? ClusterTimeout { get; init; }
 
-    /// <summary>The cluster leaves fenced nodes off.</summary>
+    /// <summary>Whether the original cluster is configured to leave fenced nodes powered off.</summary>
     public bool ClusterStaysOff { get; init; }
 
-    /// <summary>The parameters that the installed agent accepts. Null: unknown.</summary>
+    /// <summary>The parameters that the installed agent accepts, or null if they are unknown.</summary>
     public IReadOnlySet<string>? AgentParameters { get; init; }
 
-    /// <summary>Whether the address alone selects the machine, so that the agent ignores a plug.</summary>
+    /// <summary>Returns whether the device address alone identifies the host, so that the agent ignores the plug parameter.</summary>
     public static bool IgnoresPlug(string agent, IEnumerable<(string Key, string Value)> parameters) =>
-        Boards.Contains(agent) && agent != "fence_drac5"   // in a blade chassis its plug names the module
+        Boards.Contains(agent) && agent != "fence_drac5"   // In a blade chassis, fence_drac5 uses the plug to select the blade.
         && !parameters.Any(static each => each.Key == "port_as_ip" && each.Value.ToLowerInvariant() is "1" or "yes" or "on" or "true");
 
-    /// <summary>The device. It is only usable if no mistake was reported.</summary>
-    /// <param name="agent">The fence agent for its type.</param>
+    /// <summary>Translates the settings into a device definition. The result is valid only if no error was reported.</summary>
+    /// <param name="agent">The fence agent that corresponds to the device's type.</param>
     public PowerPlugin Read(string agent)
     {
         var plugin = new PowerPlugin(origin, agent)
@@ -80,7 +78,7 @@ internal sealed partial class PowerPluginReader(
             if (pair.Split([':', '='], 2) is [{ Length: > 0 } node, { Length: > 0 } plug] && !MalformedPlug().IsMatch(plug))
                 targets.Add((node, plug));
             else
-                report(NoteKind.Mistake, $"pcmk_host_map has the entry {pair}; write NODE:PLUG;NODE:PLUG without blanks in a plug");
+                report(NoteKind.Mistake, $"pcmk_host_map has the invalid entry {pair}; use NODE:PLUG;NODE:PLUG, without spaces in a plug");
         List<string?> lists = [settings.Take("pcmk_host_list")];
         if (StonithPlugins.IsReplaced(type) && settings.Take("hostname", "hostlist") is { } own and not "AUTO")
             lists.Add(own);
@@ -92,7 +90,7 @@ internal sealed partial class PowerPluginReader(
 
     private List<(string Key, string Value)> TakeParameters()
     {
-        // Agents read dashes as underscores, but list only one spelling.
+        // Fence agents treat dashes as underscores, but their metadata lists only one spelling.
         string Spelled(string name) =>
             AgentParameters is { } known && !known.Contains(name) && known.Contains(FenceAgents.Normalize(name))
                 ? FenceAgents.Normalize(name)
@@ -105,7 +103,7 @@ internal sealed partial class PowerPluginReader(
             var name = Spelled(same.First().Name);
             if (same.Any(each => each.Value != same.First().Value))
                 report(NoteKind.Mistake, $"{name} is set to different values; keep one");
-            // The plug is kept in any case: without it the device would seem to serve every node.
+            // Always keep the plug parameter. Without it, the device would appear to serve every node.
             if (AgentParameters?.Contains(name) == false && name is not ("plug" or "port" or "uuid" or "domain"))
                 unknown.Add(name);
             else
@@ -113,7 +111,7 @@ internal sealed partial class PowerPluginReader(
         }
         if (unknown.Count > 0)
             report(NoteKind.Decision,
-                $"not imported, because the {type} of this machine has no such parameter: {string.Join(", ", unknown)}");
+                $"parameters not imported because the locally installed {type} does not support them: {string.Join(", ", unknown)}");
         return parameters;
     }
 
@@ -123,7 +121,7 @@ internal sealed partial class PowerPluginReader(
         var isNone = string.Equals(hostArgument, "none", StringComparison.OrdinalIgnoreCase);
         var custom = isNone || hostArgument is "plug" or "port" ? null : hostArgument;
         if (custom is not null && !IsPassed(custom))
-            report(NoteKind.Mistake, "pcmk_host_argument does not name a parameter that selects a machine; correct it");
+            report(NoteKind.Mistake, "pcmk_host_argument does not name a parameter that selects a host; correct it");
         string[] names = custom is not null ? [custom] : ["plug", "port", plugin.Agent is "fence_xvm" or "fence_virt" ? "domain" : "uuid"];
         parameters.RemoveAll(each => names.Contains(each.Key) && each.Value.Equals("dynamic", StringComparison.OrdinalIgnoreCase));
         plugin = plugin with { Parameters = parameters };
@@ -134,14 +132,14 @@ internal sealed partial class PowerPluginReader(
         if (isBoard || (isNone && plugs.Count == 0))
         {
             if (isMapped)
-                report(NoteKind.Information, "the plugs in pcmk_host_map are not used: the device controls one machine");
+                report(NoteKind.Information, "the plugs in pcmk_host_map are ignored: the device controls a single host");
             return plugin;
         }
         if (plugs.Count == 0)
             return plugin with { PlugParameter = custom ?? "plug" };
         if (plugs.Count > 1 || plugin.Targets.Any(target => target.Plug is not null && target.Plug != plugs[0]))
             report(NoteKind.Mistake,
-                $"it has the fixed plug {plugs[0]} and another one in pcmk_host_map or a second parameter; keep only the right one");
+                $"the fixed plug {plugs[0]} conflicts with a plug in pcmk_host_map or in another parameter; keep only the correct one");
         return plugin with { FixedPlug = plugs[0] };
     }
 
@@ -150,10 +148,10 @@ internal sealed partial class PowerPluginReader(
         var plugs = plugin.Targets.Select(static target => (Key: "the host list or map", Value: target.Plug ?? target.Node));
         foreach (var (key, value) in plugin.Parameters.Concat(plugs))
             if (value.Any(char.IsControl))
-                report(NoteKind.Mistake, $"{key} has a line break or another control character; delete it");
+                report(NoteKind.Mistake, $"{key} contains a line break or another control character; remove the character");
             else if (Placeholder.StandsForValue(value, PowerDevices.IsSecret(key, value)))
-                report(NoteKind.Mistake, $"{key} is masked or a placeholder; write the real value into the input. "
-                    + "crm configure show masks each password, cibadmin --query does not");
+                report(NoteKind.Mistake, $"{key} is masked or a placeholder; put the real value in the input file. "
+                    + "crm configure show masks passwords, but cibadmin --query does not");
     }
 
     private void ReportTheRest()
@@ -168,7 +166,7 @@ internal sealed partial class PowerPluginReader(
     [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9_-]{0,63}\z")]
     private static partial Regex ParameterName();
 
-    // n1:1,n2:2 has a comma in place of a semicolon; a backslash escapes a separator.
+    // Matches a comma used instead of a semicolon (n1:1,n2:2), or a backslash, which escapes a separator.
     [GeneratedRegex(@",[^,:=]*[:=]|\\")]
     private static partial Regex MalformedPlug();
 }

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Turns the timeouts and delays of a fence device into <c>off_within</c> and <c>fencing.delay</c>.</summary>
+/// <summary>Converts the timeouts and delays of an imported fence device to <c>off_within</c> and <c>fencing.delay</c>.</summary>
 internal static partial class PowerTimes
 {
     private static readonly TimeSpan OffWithinDefault = TimeSpan.FromSeconds(10);
@@ -11,19 +11,19 @@ internal static partial class PowerTimes
     private static readonly TimeSpan DelayDefault = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan DelayMax = TimeSpan.FromHours(1);
 
-    /// <summary>Pacemaker's default of stonith-timeout.</summary>
+    /// <summary>Pacemaker's default <c>stonith-timeout</c>.</summary>
     private static readonly TimeSpan PacemakerTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Waits inside the agent. They stay parameters, and off_within must leave room for them.</summary>
+    /// <summary>The agent's own timeout parameters. They are passed to the agent, so <c>off_within</c> must be long enough to cover them.</summary>
     private static readonly string[] AgentWaits =
         ["power_timeout", "power_wait", "login_timeout", "shell_timeout", "timeout", "ipmitool_timeout", "apitimeout"];
 
-    /// <summary>Agents that never power off within the default of off_within.</summary>
+    /// <summary>Cloud fence agents, which always take longer to power off a host than the default <c>off_within</c>.</summary>
     private static readonly string[] CloudAgents =
         ["fence_aliyun", "fence_aws", "fence_azure_arm", "fence_gce", "fence_ibm_powervs", "fence_ibm_vpc", "fence_openstack"];
 
-    /// <summary>Takes the timeouts of a device. Null: the default of off_within applies.</summary>
-    /// <param name="clusterTimeout">stonith-timeout of the cluster, if it is set.</param>
+    /// <summary>Consumes a device's timeout settings and returns the <c>off_within</c> that covers them, or null if the default is sufficient.</summary>
+    /// <param name="clusterTimeout">The cluster-wide <c>stonith-timeout</c>, or null if it is not set.</param>
     public static TimeSpan? TakeOffWithin(
         string agent, ForeignSettings settings, TimeSpan? clusterTimeout, Action<NoteKind, string> report)
     {
@@ -39,20 +39,20 @@ internal static partial class PowerTimes
         if (needed <= OffWithinDefault.TotalSeconds)
         {
             report(NoteKind.Difference,
-                "off_within keeps its default of 10s for power-off and status together; raise it if mbr fence test NODE is slow");
+                "off_within keeps its default of 10s, which must cover the power-off and the status check; raise it if mbr fence test NODE is slow");
             return null;
         }
         if (needed > OffWithinMax.TotalSeconds)
             report(NoteKind.Decision,
-                $"its timeouts come to {needed}s, and off_within is at most {Text(OffWithinMax)}; check that this is enough");
+                $"the device's timeouts add up to {needed}s, but off_within is limited to {Text(OffWithinMax)}; check that this is enough");
         var offWithin = TimeSpan.FromSeconds(Math.Min(needed, OffWithinMax.TotalSeconds));
         report(NoteKind.Difference,
-            $"its timeouts become off_within: {Text(offWithin)}. In a two-node cluster a failover can wait twice that long "
-            + "for the survivor's turn (fencing.delay), so lower it to what the device needs");
+            $"the device's timeouts become off_within: {Text(offWithin)}. In a two-node cluster, a failover can take twice that long "
+            + "because the surviving node waits its turn to fence (fencing.delay). Lower it to what the device needs");
         return offWithin;
     }
 
-    /// <summary>Takes the delays of a device and returns the longest.</summary>
+    /// <summary>Consumes a device's delay settings. Returns the longest Pacemaker delay plus the agent's own delay.</summary>
     public static TimeSpan TakeDelay(ForeignSettings settings, Action<NoteKind, string> report)
     {
         // pcmk_delay_base may be a map: n1:5s;n2:0.
@@ -65,9 +65,7 @@ internal static partial class PowerTimes
         return (Longest(pacemaker, report) ?? TimeSpan.Zero) + (Longest(agent, report) ?? TimeSpan.Zero);
     }
 
-    /// <summary>
-    /// The fencing.delay that covers a delay of the old cluster. Null: the default covers it, or the cluster is no pair.
-    /// </summary>
+    /// <summary>Returns a <c>fencing.delay</c> that covers the original cluster's delay, or null if the default covers it or the cluster does not have exactly two nodes.</summary>
     public static TimeSpan? FencingDelay(ImportedConfiguration configuration, TimeSpan delay)
     {
         if (configuration.Nodes.Count != 2)
@@ -76,7 +74,7 @@ internal static partial class PowerTimes
             node.Fence.Sum(static level => level.Max(static device => (device.OffWithin ?? OffWithinDefault).TotalSeconds)));
         if (delay <= DelayDefault || delay.TotalSeconds <= off)
             return null;
-        // The daemon refuses less than off_within plus the time to detect a partition; without a token the profile is lan.
+        // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile applies.
         var token = configuration.TokenMs ?? 1000;
         var least = off + ((token + (configuration.ConsensusMs ?? token * 1.2)) / 1000);
         return least > DelayMax.TotalSeconds
@@ -84,19 +82,19 @@ internal static partial class PowerTimes
             : TimeSpan.FromSeconds(Math.Ceiling(Math.Clamp(delay.TotalSeconds, least, DelayMax.TotalSeconds)));
     }
 
-    /// <summary>The longest of some durations, written as Pacemaker reads them. Null: there is none.</summary>
+    /// <summary>Parses the settings as Pacemaker durations and returns the longest, or null if there is none.</summary>
     public static TimeSpan? Longest(IEnumerable<ForeignSetting> settings, Action<NoteKind, string> report)
     {
         TimeSpan? longest = null;
         foreach (var setting in settings)
             if (Seconds(setting.Value.Trim()) is not { } seconds)
-                report(NoteKind.Mistake, $"{setting.Name} is not a duration; write for example 60s");
+                report(NoteKind.Mistake, $"{setting.Name} is not a valid duration; use a value such as 60s");
             else if (longest is null || seconds > longest.Value.TotalSeconds)
                 longest = TimeSpan.FromSeconds(seconds);
         return longest;
     }
 
-    /// <summary>Whole seconds, as the configuration writes them.</summary>
+    /// <summary>Formats a duration for the configuration file, rounded up to whole seconds.</summary>
     public static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds)}s");
 
     private static double? Seconds(string text)

@@ -2,10 +2,10 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Import;
 
-/// <summary>The STONITH plug-ins of heartbeat, which Pacemaker can use too, and the fence agents that replace them.</summary>
+/// <summary>Maps heartbeat's STONITH plug-ins, which Pacemaker can also use, to the fence agents that replace them.</summary>
 internal static class StonithPlugins
 {
-    /// <summary>The agent for each plug-in, and the plug-in's parameters in the order of a line of ha.cf.</summary>
+    /// <summary>The replacement agent for each plug-in, and the plug-in's parameter names in the order they appear on an ha.cf line.</summary>
     private static readonly Dictionary<string, (string Agent, string Names)> Replaced = new(StringComparer.Ordinal)
     {
         ["external/ipmi"] = ("fence_ipmilan", "hostname ipaddr userid passwd interface"),
@@ -19,30 +19,30 @@ internal static class StonithPlugins
         ["wti_nps"] = ("fence_wti", "ipaddr password"),
     };
 
-    /// <summary>Plug-ins that cut no power, each with what it does instead.</summary>
+    /// <summary>The plug-ins that do not power off a node, each with an explanation of what it does instead.</summary>
     private static readonly Dictionary<string, string> Others = new(StringComparer.Ordinal)
     {
-        ["meatware"] = "it waits for a person, as mbr node confirm-down does",
-        ["ssh"] = "it asks the lost machine itself, which proves nothing",
-        ["external/ssh"] = "it asks the lost machine itself, which proves nothing",
-        ["null"] = "it only pretends to do anything",
-        ["suicide"] = "it asks the lost machine itself, which proves nothing",
-        ["external/kdumpcheck"] = "it only hears that a machine writes down its crash",
+        ["meatware"] = "it waits for an operator's confirmation, like mbr node confirm-down",
+        ["ssh"] = "it relies on the failed node to shut itself down, which cannot be verified",
+        ["external/ssh"] = "it relies on the failed node to shut itself down, which cannot be verified",
+        ["null"] = "it only simulates fencing",
+        ["suicide"] = "it relies on the failed node to shut itself down, which cannot be verified",
+        ["external/kdumpcheck"] = "it only detects that a node is writing a crash dump",
         ["external/stonith-helper"] = "it only pings the node and delays the next device",
-        ["external/sbd"] = "it needs the watchdog of the lost machine, and so does watchdog: of a node",
+        ["external/sbd"] = "it relies on the failed node's watchdog, as a node's watchdog: setting does",
     };
 
-    /// <summary>What a plug-in or agent does instead of cutting the power. Null: it cuts the power, or is unknown.</summary>
+    /// <summary>Explains what a plug-in or agent does instead of powering off a node. Returns null if it does power off nodes or is unknown.</summary>
     public static string? DoesInstead(string type) => Others.GetValueOrDefault(type) ?? FenceAgents.DoesInstead(type);
 
-    /// <summary>The fence agent for a plug-in or agent. Null: it is not known to cut the power.</summary>
+    /// <summary>Returns the fence agent to use for a plug-in or agent, or null if it is not known to power off nodes.</summary>
     public static string? AgentOf(string type) =>
         Replaced.TryGetValue(type, out var twin) ? twin.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
 
-    /// <summary>Whether the type is a plug-in with a replacement.</summary>
+    /// <summary>Returns whether the type is a STONITH plug-in that has a replacement fence agent.</summary>
     public static bool IsReplaced(string type) => Replaced.ContainsKey(type);
 
-    /// <summary>Names the values of a line of ha.cf. The last parameter takes the rest of the line.</summary>
+    /// <summary>Assigns parameter names to the positional values of an ha.cf line. The last parameter takes the rest of the line.</summary>
     public static ForeignSettings Named(OriginalLine origin, string type, IReadOnlyList<string> values)
     {
         var names = Replaced[type].Names.Split(' ');
@@ -50,7 +50,7 @@ internal static class StonithPlugins
         return new ForeignSettings(names.Take(values.Count).Select((name, index) => new ForeignSetting(origin, name, ValueAt(index))));
     }
 
-    /// <summary>Takes the parameters of a plug-in that have a counterpart, under the agent's names.</summary>
+    /// <summary>Consumes the plug-in parameters that have an equivalent and returns them under the fence agent's parameter names.</summary>
     public static List<(string Key, string Value)> TakeParameters(ForeignSettings settings, Action<NoteKind, string> report)
     {
         string? Known(string name, params string[] values) =>
@@ -60,9 +60,9 @@ internal static class StonithPlugins
 
         if (settings.Take("passwd_method") is not (null or "param"))
             report(NoteKind.Mistake,
-                "with passwd_method, passwd may not be the password itself; write the password there and delete passwd_method");
+                "with passwd_method, passwd may not contain the actual password; put the password in passwd and remove passwd_method");
         if (settings.Take("outlet_config") is not (null or "none"))
-            report(NoteKind.Mistake, "outlet_config is not read; replace it with pcmk_host_map=\"NODE:OUTLET;NODE:OUTLET\"");
+            report(NoteKind.Mistake, "outlet_config is not supported; replace it with pcmk_host_map=\"NODE:OUTLET;NODE:OUTLET\"");
         var privilege = Known("priv", "callback", "user", "operator", "admin", "administrator");
         (string Key, string? Value)[] parameters =
         [
@@ -76,6 +76,6 @@ internal static class StonithPlugins
         ];
         if (parameters[0].Value is null)
             report(NoteKind.Mistake, "the address of the device is missing; add it");
-        return [.. parameters.Where(static each => each.Value is not null).Select(static each => (each.Key, each.Value!))]; // filtered
+        return [.. parameters.Where(static each => each.Value is not null).Select(static each => (each.Key, each.Value!))]; // Null values were filtered out.
     }
 }

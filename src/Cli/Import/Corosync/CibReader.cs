@@ -4,9 +4,7 @@ using System.Xml.Linq;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>
-/// Sorts the elements of a CIB, or of a part of one, into a <see cref="PacemakerFile"/>. The status section is no configuration.
-/// </summary>
+/// <summary>Parses a Pacemaker CIB (XML), or a fragment of one, into a <see cref="PacemakerFile"/>. The status section is ignored, because it is not configuration.</summary>
 internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
 {
     private const int DepthMax = 8;
@@ -15,7 +13,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
 
     private readonly Dictionary<string, XElement> _ids = new(StringComparer.Ordinal);
 
-    /// <summary>Reads any text.</summary>
+    /// <summary>Parses the XML text. Invalid input is reported as import notes rather than exceptions.</summary>
     public void Read(string text)
     {
         XElement root;
@@ -27,7 +25,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         catch (XmlException error)
         {
             var at = new OriginalLine(file.Name, error.LineNumber, "");
-            notes.Add(ImportNote.At(at, NoteKind.Mistake, $"the file is no whole cib.xml; {PacemakerFile.Export}"));
+            notes.Add(ImportNote.At(at, NoteKind.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.Export}"));
             return;
         }
         if (root.Name.LocalName is not ("cib" or "configuration" or "resources" or "primitive" or "group" or "clone"))
@@ -47,7 +45,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         switch (kind)
         {
             case var _ when depth > DepthMax:
-                Refuse(element, $"<{kind}> is nested deeper than any CIB; {PacemakerFile.Export}");
+                Refuse(element, $"<{kind}> is nested too deeply for a valid CIB; {PacemakerFile.Export}");
                 break;
             case "status":
                 break;
@@ -120,8 +118,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 settings.AddRange(child.Elements("op").Select(static op => $"op {Of(op, "name")}").DefaultIfEmpty(kind)
                     .Select(name => new ForeignSetting(At(child, name), name, "")));
             else if (set.Descendants("rule").Any())
-                Refuse(set, $"{Of(resource, "id")}: a rule selects its settings by node or time; keep the settings that apply, "
-                    + "without the rule");
+                Refuse(set, $"{Of(resource, "id")}: a rule makes its settings depend on the node or the time; keep the settings that apply "
+                    + "and remove the rule");
             else
                 settings.AddRange(set.Descendants("nvpair").Select(pair => Setting(pair, kind == "meta_attributes" ? "meta " : "")));
         }
@@ -140,7 +138,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 origin, kind, target, index,
                 Of(level, "devices").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)));
         else
-            Refuse(level, $"{origin.Text}: its index is not a number; write 1 to 9");
+            Refuse(level, $"{origin.Text}: its index is not a number; use a value from 1 to 9");
     }
 
     private void ReadBan(XElement location)

@@ -1,11 +1,11 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>A corosync.conf that was read.</summary>
-/// <param name="Name">Its path.</param>
-/// <param name="Root">What is in it.</param>
+/// <summary>A parsed corosync.conf, optionally with the Pacemaker configuration of the same cluster.</summary>
+/// <param name="Name">The path of the corosync.conf file.</param>
+/// <param name="Root">The root section, which contains the whole file.</param>
 internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) : IForeignConfiguration
 {
-    /// <summary>What pacemaker says of power devices; null: its file was not named.</summary>
+    /// <summary>The Pacemaker configuration from which fence devices are imported, or null if none was specified.</summary>
     public PacemakerFile? Pacemaker { get; init; }
 
     public IReadOnlyList<string> HostNames => CorosyncImport.HostNames(Root);

@@ -1,50 +1,50 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>One <c>key: value</c> line.</summary>
-/// <param name="Line">From 1.</param>
-/// <param name="Key">As written.</param>
-/// <param name="Value">As written, without blanks around it.</param>
+/// <summary>A <c>key: value</c> line in corosync.conf.</summary>
+/// <param name="Line">The 1-based line number.</param>
+/// <param name="Key">The key as written in the file.</param>
+/// <param name="Value">The value as written in the file, without surrounding whitespace.</param>
 internal sealed record CorosyncEntry(int Line, string Key, string Value)
 {
-    /// <summary>It has its counterpart, or a note of its own.</summary>
+    /// <summary>Whether the importer has handled the entry, either by translating it or by reporting a note about it.</summary>
     public bool IsUsed { get; set; }
 }
 
-/// <summary>One section with what is in it.</summary>
-/// <param name="Path">Names from the outermost, joined by points; empty for the file.</param>
-/// <param name="Line">Where it begins.</param>
+/// <summary>A section of corosync.conf, with its entries and subsections.</summary>
+/// <param name="Path">The section names from the outermost inward, joined by dots. Empty for the root of the file.</param>
+/// <param name="Line">The number of the line on which the section begins.</param>
 internal sealed record CorosyncSection(string Path, int Line)
 {
-    /// <summary>Its own lines.</summary>
+    /// <summary>The entries directly in this section.</summary>
     public List<CorosyncEntry> Entries { get; } = [];
 
-    /// <summary>Sections in it.</summary>
+    /// <summary>The direct subsections of this section.</summary>
     public List<CorosyncSection> Sections { get; } = [];
 
-    /// <summary>The sections of a name, in order.</summary>
+    /// <summary>Returns the direct subsections with the given name, in file order.</summary>
     public IEnumerable<CorosyncSection> Named(string name) =>
         Sections.Where(section => section.Path == (Path.Length == 0 ? name : $"{Path}.{name}"));
 
-    /// <summary>This section and all below it.</summary>
+    /// <summary>Returns this section and all of its descendants.</summary>
     public IEnumerable<CorosyncSection> All() => Sections.SelectMany(static section => section.All()).Prepend(this);
 }
 
-/// <summary>Reads the line format of corosync.conf(5): sections in braces, <c>key: value</c>, comments on lines of their own. Takes any bytes.</summary>
+/// <summary>Parses the line-based format of corosync.conf(5): sections in braces, <c>key: value</c> entries and full-line comments. Malformed input produces import notes rather than exceptions.</summary>
 internal static class CorosyncFile
 {
-    /// <summary>Largest file that is read, bytes.</summary>
+    /// <summary>The maximum size of an imported file, in bytes.</summary>
     public const int BytesMax = 1024 * 1024;
 
-    /// <summary>Sections in sections; corosync itself uses three.</summary>
+    /// <summary>The maximum nesting depth of sections. Corosync itself uses three levels.</summary>
     public const int DepthMax = 8;
 
-    /// <summary>Longest line corosync reads, characters.</summary>
+    /// <summary>The maximum line length that corosync reads, in characters.</summary>
     public const int LineLengthMax = 511;
 
-    /// <summary>Mistakes that are told; a file of another format would have one in each line.</summary>
+    /// <summary>The maximum number of errors reported. A file in a different format would otherwise produce one error per line.</summary>
     public const int MistakesMax = 20;
 
-    /// <summary>Reads the bytes of a file; what is wrong goes to <paramref name="notes"/>.</summary>
+    /// <summary>Parses the content of a corosync.conf and returns its root section. Syntax errors are added to <paramref name="notes"/>.</summary>
     public static CorosyncSection Read(byte[] bytes, List<ImportNote> notes)
     {
         var root = new CorosyncSection("", 0);
@@ -54,7 +54,7 @@ internal static class CorosyncFile
         {
             var line = lines[index].Trim();
             if (lines[index].Length > LineLengthMax)
-                notes.Add(new ImportNote(index + 1, NoteKind.Mistake, $"is longer than {LineLengthMax} characters, which corosync cuts off"));
+                notes.Add(new ImportNote(index + 1, NoteKind.Mistake, $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
             else if (line.Length > 0 && line[0] != '#')
                 ReadLine(line, index + 1, open, notes);
         }
@@ -70,14 +70,14 @@ internal static class CorosyncFile
         if (line == "}")
         {
             if (open.Count == 1)
-                notes.Add(new ImportNote(number, NoteKind.Mistake, "closes a section, but none is open"));
+                notes.Add(new ImportNote(number, NoteKind.Mistake, "the line closes a section, but no section is open"));
             else
                 open.Pop();
         }
         else if (brace >= 0)
             Open(line[..brace].Trim(), line[(brace + 1)..].Trim(), number, open, notes);
         else if (colon <= 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "is neither a section, nor \"key: value\", nor a comment"));
+            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
         else
             open.Peek().Entries.Add(new CorosyncEntry(number, line[..colon].Trim(), line[(colon + 1)..].Trim()));
     }
@@ -85,12 +85,12 @@ internal static class CorosyncFile
     private static void Open(string name, string rest, int number, Stack<CorosyncSection> open, List<ImportNote> notes)
     {
         if (name.Length == 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "opens a section without a name"));
+            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line opens a section without a name"));
         if (rest.Length > 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "has text behind {; corosync wants a line of its own for it"));
+            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
         if (open.Count > DepthMax)
         {
-            notes.Add(new ImportNote(number, NoteKind.Mistake, $"opens a section {open.Count} deep, more than {DepthMax}"));
+            notes.Add(new ImportNote(number, NoteKind.Mistake, $"the section is nested {open.Count} levels deep, but the maximum is {DepthMax}"));
             return;
         }
         var parent = open.Peek();

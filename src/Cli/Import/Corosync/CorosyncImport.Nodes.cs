@@ -6,7 +6,7 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <content>Nodes, their links and addresses.</content>
+/// <content>Imports the nodes of a corosync.conf, with their links and addresses.</content>
 internal sealed partial class CorosyncImport
 {
     private const string NodePath = "nodelist.node";
@@ -26,7 +26,7 @@ internal sealed partial class CorosyncImport
             var entry = Take(section, "linknumber") ?? Take(section, "ringnumber");
             var number = (int)Number(entry, "totem.interface.linknumber", 0, LinksMax - 1, interfaces.Count);
             if (!interfaces.TryAdd(number, section))
-                Mistake(section.Line, $"totem.interface: link {number} has a section in line {interfaces[number].Line} already");
+                Mistake(section.Line, $"totem.interface: link {number} already has a section in line {interfaces[number].Line}");
         }
         return interfaces;
     }
@@ -42,9 +42,9 @@ internal sealed partial class CorosyncImport
         if (drafts.Count == 0)
             return _choices.Nodes.Count == 0 && Members() is { Count: > 0 } members ? MemberNodes(members, Port, out links) : NamedNodes(out links);
         if (_choices.Nodes.Count > 0)
-            Mistake(drafts[0].Section.Line, "the file has a nodelist; leave --nodes out");
+            Mistake(drafts[0].Section.Line, "the file has a nodelist; omit --nodes");
         if (drafts.Count > NodesMax)
-            Mistake(drafts[NodesMax].Section.Line, $"nodelist has {drafts.Count} nodes, at most {NodesMax} are possible");
+            Mistake(drafts[NodesMax].Section.Line, $"nodelist has {drafts.Count} nodes, but the maximum is {NodesMax}");
         var common = CommonLinks(drafts);
         links = common;
         var ids = Ids(drafts);
@@ -55,7 +55,7 @@ internal sealed partial class CorosyncImport
         return [.. nodes.OrderBy(static node => node.Id)];
     }
 
-    // The form of corosync 1 for networks without multicast: each link lists the addresses of all nodes.
+    // Reads the corosync 1 format for networks without multicast, in which each interface section lists the addresses of all nodes.
     private List<List<CorosyncEntry>> Members()
     {
         var links = new List<List<CorosyncEntry>>();
@@ -72,28 +72,28 @@ internal sealed partial class CorosyncImport
     {
         links = [.. Enumerable.Range(0, members.Count)];
         if (members.Find(link => link.Count != members[0].Count) is { } other)
-            Mistake(other[0].Line, $"totem.interface.member: {other.Count} addresses, and the first link has {members[0].Count}; name the nodes with --nodes");
+            Mistake(other[0].Line, $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
         if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1) is { } twice)
-            Mistake(twice.Last().Line, $"totem.interface.member.memberaddr: {twice.Key} is there twice");
+            Mistake(twice.Last().Line, $"totem.interface.member.memberaddr: {twice.Key} is listed twice");
         if (members[0].Count > NodesMax)
-            Mistake(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, at most {NodesMax} are possible");
+            Mistake(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, but the maximum is {NodesMax}");
         var votes = (ulong)Number(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
-        Decide(members[0][0].Line, $"totem.interface.member: the nodes have no names; they are called n1 to n{members[0].Count} in this order");
+        Decide(members[0][0].Line, $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
         return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => Address(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
     }
 
-    // The old form: nodes find each other by multicast, and the file does not know them.
+    // In the legacy format, nodes discover each other by multicast and the file does not list them, so they must come from --nodes.
     private List<ImportedNode> NamedNodes(out IReadOnlyList<int> links)
     {
         links = [.. Enumerable.Range(0, _choices.Nodes.Count == 0 ? 0 : _choices.Nodes[0].Links.Count)];
         if (_choices.Nodes.Count == 0)
-            Mistake(0, "the file has no nodelist, so it does not name the nodes; name them with --nodes n1=10.0.0.1,n2=10.0.0.2");
+            Mistake(0, "the file has no nodelist; specify the nodes with --nodes n1=10.0.0.1,n2=10.0.0.2");
         var votes = (ulong)Number(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
         var nodes = new List<ImportedNode>();
         foreach (var node in _choices.Nodes)
             nodes.Add(new ImportedNode(nodes.Count + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], votes));
         if (votes != 1)
-            Decide(0, $"quorum.votes: every node has {votes} votes; the files of the other nodes may say otherwise");
+            Decide(0, $"quorum.votes: every node gets {votes} votes; check whether the files on the other nodes have different values");
         return nodes;
     }
 
@@ -108,18 +108,18 @@ internal sealed partial class CorosyncImport
 
     private static int? LinkNumber(string key) => key is ['r', 'i', 'n', 'g', >= '0' and <= '7' and var digit, '_', 'a', 'd', 'd', 'r'] ? digit - '0' : null;
 
-    // A link exists for all nodes or for none.
+    // A link is imported only if every node has an address on it.
     private List<int> CommonLinks(List<NodeDraft> drafts)
     {
         var common = Enumerable.Range(0, LinksMax).Where(link => drafts.TrueForAll(draft => draft.Addresses.ContainsKey(link))).ToList();
         foreach (var draft in drafts)
             foreach (var (link, entry) in draft.Addresses.Where(address => !common.Contains(address.Key)))
-                Decide(entry.Line, $"nodelist.node.{entry.Key}: left out, because not every node has an address on link {link}");
+                Decide(entry.Line, $"nodelist.node.{entry.Key}: not imported, because not every node has an address on link {link}");
         if (common.Count == 0)
-            Mistake(drafts[0].Section.Line, "there is no link that every node has an address on (ring0_addr)");
+            Mistake(drafts[0].Section.Line, "no link has an address for every node (ring0_addr)");
         for (var index = 0; index < common.Count; index++)
             if (common[index] != index)
-                Note(drafts[0].Addresses[common[index]].Line, $"nodelist.node.ring{common[index]}_addr: it becomes link {(char)('A' + index)}; links have no gaps");
+                Note(drafts[0].Addresses[common[index]].Line, $"nodelist.node.ring{common[index]}_addr: becomes link {(char)('A' + index)}, because links are named consecutively");
         return common;
     }
 
@@ -131,7 +131,7 @@ internal sealed partial class CorosyncImport
         var taken = new HashSet<int>();
         for (var index = 0; index < asked.Count; index++)
             if (asked[index] != 0 && !taken.Add(asked[index]))
-                Mistake(entries[index]!.Line, $"nodelist.node.nodeid: {asked[index]} is the id of another node already"); // asked from an entry
+                Mistake(entries[index]!.Line, $"nodelist.node.nodeid: {asked[index]} is already the id of another node"); // A nonzero id always comes from an entry.
         var next = 1;
         for (var index = 0; index < asked.Count; index++)
         {
@@ -140,7 +140,7 @@ internal sealed partial class CorosyncImport
             while (!taken.Add(next))
                 next++;
             asked[index] = next;
-            Note(entries[index]?.Line ?? drafts[index].Section.Line, $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{Quoted(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets {next}");
+            Note(entries[index]?.Line ?? drafts[index].Section.Line, $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{Quoted(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets id {next}");
         }
         return asked;
     }
@@ -167,7 +167,7 @@ internal sealed partial class CorosyncImport
             return name.Value;
         var first = draft.Addresses.OrderBy(static address => address.Key).Select(static address => address.Value.Value).FirstOrDefault();
         var made = first is not null && ForeignAddress.Parse(first) is null && IsName(first) ? first : $"n{id}";
-        Tell(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{Quoted(name)} is not 1 to 63 letters, digits, . _ -")}; the node is called {made}");
+        Tell(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{Quoted(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {made}");
         return made;
     }
 
@@ -189,22 +189,22 @@ internal sealed partial class CorosyncImport
     {
         if (!_choices.Addresses.TryGetValue(entry.Value, out var found) || found.Count == 0)
         {
-            Mistake(entry.Line, $"{path} is {Quoted(entry)}, neither an address nor a host name that can be looked up here; give it with --address NAME=ADDRESS");
+            Mistake(entry.Line, $"{path} is {Quoted(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
             return null;
         }
         var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.WhyUnusable(each) is null).OrderBy(each => each.AddressFamily == PreferredFamily ? 0 : 1).ToList();
         var address = usable.Count > 0 ? usable[0] : found[0];
         if (IPAddress.IsLoopback(address))
         {
-            Mistake(entry.Line, $"{path} is {entry.Value}, which is {address} on this machine and another machine on each other; give it with --address {entry.Value}=ADDRESS");
+            Mistake(entry.Line, $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
             return null;
         }
-        var others = usable.Count > 1 ? $", and also {string.Join(", ", usable.Skip(1))} (choose with --address {entry.Value}=ADDRESS)" : "";
-        Note(entry.Line, $"{path}: {entry.Value} is {address} here today{others}; names are not looked up later");
+        var others = usable.Count > 1 ? $" and also to {string.Join(", ", usable.Skip(1))} (choose with --address {entry.Value}=ADDRESS)" : "";
+        Note(entry.Line, $"{path}: {entry.Value} currently resolves to {address}{others}; the name is not resolved again later");
         return address;
     }
 
-    // corosync.conf(5), ip_version: names that have both get their IPv6 address, unless the transport is udp.
+    // As documented for ip_version in corosync.conf(5), a name with both address families uses IPv6 by default, unless the transport is udp.
     private AddressFamily PreferredFamily
     {
         get
@@ -220,14 +220,14 @@ internal sealed partial class CorosyncImport
         {
             var (node, line) = (nodes[index], drafts[index].Section.Line);
             if (nodes.FindIndex(other => other.Name == node.Name) is var name && name < index)
-                Mistake(line, $"nodelist.node: the node of line {drafts[name].Section.Line} is called {node.Name} too");
+                Mistake(line, $"nodelist.node: the node in line {drafts[name].Section.Line} is also named {node.Name}");
             if (node.Links.FirstOrDefault(link => nodes.Take(index).Any(other => other.Links.Contains(link))) is { } twice)
-                Mistake(line, $"nodelist.node: {twice} is the address of another node already");
+                Mistake(line, $"nodelist.node: {twice} is already the address of another node");
             for (var link = 0; link < Math.Min(node.Links.Count, nodes[0].Links.Count); link++)
                 if (node.Links[link].AddressFamily != nodes[0].Links[link].AddressFamily)
-                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are addresses of one link, but one is IPv4 and one IPv6");
+                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
                 else if (IPAddress.IsLoopback(node.Links[link].Address) != IPAddress.IsLoopback(nodes[0].Links[link].Address))
-                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are addresses of one link, but one is a loopback address, which no other machine reaches");
+                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
         }
         foreach (var (node, draft) in nodes.Zip(drafts))
             if (node.Links.Distinct().Count() != node.Links.Count)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <content>What decides by votes. Contradictions that corosync refuses or silently resolves are resolved here with a note.</content>
+/// <content>Imports the quorum settings. Conflicting settings, which corosync rejects or resolves silently, are resolved here and reported in a note.</content>
 internal sealed partial class CorosyncImport
 {
     private const int WindowMinMs = 100;
@@ -11,7 +11,7 @@ internal sealed partial class CorosyncImport
     private List<(string Key, string Value)> ReadQuorum(List<ImportedNode> nodes)
     {
         if (Take("quorum", "provider") is { } provider && provider.Value != "corosync_votequorum")
-            Note(provider.Line, "quorum.provider: quorum is always there, and decides by votes");
+            Note(provider.Line, "quorum.provider: vote-based quorum is always enabled");
         var sum = nodes.Aggregate(0UL, static (all, node) => all + node.Votes);
         var witness = ReadWitness(nodes, sum);
         var hasWitness = witness is not null;
@@ -33,7 +33,7 @@ internal sealed partial class CorosyncImport
         if (ReadExpectedVotes(sum, obstacle) is { } expected)
             quorum.Add(("expected_votes", expected.ToString(CultureInfo.InvariantCulture)));
         if (downscale && Take("quorum", "expected_votes_tracking") is { } tracking)
-            Note(tracking.Line, "quorum.expected_votes_tracking: allow_downscale includes it: nodes that were taken out do not count before a side with quorum has them again");
+            Note(tracking.Line, "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
         else if (!downscale && ReadSwitch("expected_votes_tracking", hasWitness ? null : obstacle))
             quorum.Add(("expected_votes_tracking", "true"));
         if (witness is not null)
@@ -46,11 +46,11 @@ internal sealed partial class CorosyncImport
         if (Take("quorum", "two_node") is not { } entry || Number(entry, "quorum.two_node", 0, 1, 0) == 0)
             return false;
         if (isDecidedOtherwise)
-            Note(entry.Line, "quorum.two_node: auto_tie_breaker or the device decides between two halves, and switches it off in corosync too");
+            Note(entry.Line, "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
         else if (nodes.Count != 2)
-            Note(entry.Line, $"quorum.two_node: there are {nodes.Count} nodes, and a majority decides");
+            Note(entry.Line, $"quorum.two_node: ignored because there are {nodes.Count} nodes; majority quorum applies");
         else if (nodes[0].Votes != nodes[1].Votes)
-            Note(entry.Line, "quorum.two_node: the votes of the nodes differ, and a majority decides");
+            Note(entry.Line, "quorum.two_node: ignored because the nodes have different votes; majority quorum applies");
         else
             return true;
         return false;
@@ -63,7 +63,7 @@ internal sealed partial class CorosyncImport
         window = null;
         if (isOn && (hasWitness || isTwoNode))
         {
-            Note(entry!.Line, $"quorum.last_man_standing: {(hasWitness ? "the device" : "two_node")} decides about the last ones"); // isOn
+            Note(entry!.Line, $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum"); // isOn implies that the entry exists.
             isOn = false;
         }
         if (length is null)
@@ -72,7 +72,7 @@ internal sealed partial class CorosyncImport
         if (isOn)
             window = $"{Math.Clamp(asked, WindowMinMs, WindowMaxMs)}ms";
         else
-            Note(length.Line, "quorum.last_man_standing_window: last_man_standing is off");
+            Note(length.Line, "quorum.last_man_standing_window: ignored because last_man_standing is off");
         return isOn;
     }
 
@@ -82,7 +82,7 @@ internal sealed partial class CorosyncImport
             return false;
         if (obstacle is null)
             return true;
-        Note(entry.Line, $"quorum.{key}: it contradicts {obstacle}, which is kept");
+        Note(entry.Line, $"quorum.{key}: ignored because it conflicts with {obstacle}, which is kept");
         return false;
     }
 
@@ -92,13 +92,13 @@ internal sealed partial class CorosyncImport
         if (isOn && !hasWitness)
             return TieBreaker(nodes, entry, "quorum.auto_tie_breaker_node");
         if (isOn)
-            Note(0, "quorum.auto_tie_breaker: the device decides between two halves");
+            Note(0, "quorum.auto_tie_breaker: ignored because the quorum device resolves an even split");
         if (entry is not null)
-            Note(entry.Line, "quorum.auto_tie_breaker_node: auto_tie_breaker is off");
+            Note(entry.Line, "quorum.auto_tie_breaker_node: ignored because auto_tie_breaker is off");
         return null;
     }
 
-    // lowest, highest, or the ids of nodes by preference.
+    // Translates a tie-breaker value: "lowest", "highest", or node ids in order of preference, which become node names.
     private string TieBreaker(List<ImportedNode> nodes, CorosyncEntry? entry, string path)
     {
         if (entry is null || entry.Value is "lowest")
@@ -110,7 +110,7 @@ internal sealed partial class CorosyncImport
         {
             var node = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(each => each.Id == id) : null;
             if (node is null)
-                Mistake(entry.Line, $"{path} is {Quoted(entry)}, neither lowest, highest nor a list of node ids of this file");
+                Mistake(entry.Line, $"{path} is {Quoted(entry)}, but must be lowest, highest or a list of node ids from this file");
             else if (!names.Contains($"\"{node.Name}\""))
                 names.Add($"\"{node.Name}\"");
         }
@@ -123,10 +123,10 @@ internal sealed partial class CorosyncImport
             return null;
         var expected = (ulong)Number(entry, "quorum.expected_votes", 1, VotesMax * NodesMax, 1);
         if (expected == sum && obstacle is null)
-            return null; // as without the line
-        var why = obstacle is not null ? $"they follow from the nodes and {obstacle}"
-            : expected < sum ? $"{expected} is below the {sum} votes of the nodes, which count instead: two halves could both have quorum"
-            : expected >= sum * 2 ? $"with {expected} expected the {sum} votes of all nodes would never be quorum; they count instead"
+            return null; // The value equals the default.
+        var why = obstacle is not null ? $"ignored because the expected votes are derived from the nodes and {obstacle}"
+            : expected < sum ? $"{expected} is less than the nodes' {sum} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
+            : expected >= sum * 2 ? $"with {expected} expected votes, even the {sum} votes of all nodes would not be a quorum; the nodes' total is used instead"
             : null;
         if (why is null)
             return expected;

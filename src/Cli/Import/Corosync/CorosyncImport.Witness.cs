@@ -4,7 +4,7 @@ using Membership.Cli.Import.Routers;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <content>The quorum device becomes the witness.</content>
+/// <content>Translates corosync's quorum device (qdevice) to the witness configuration.</content>
 internal sealed partial class CorosyncImport
 {
     private const int WitnessPort = 5403;
@@ -12,25 +12,25 @@ internal sealed partial class CorosyncImport
     private const int HostLengthMax = 253;
     private static readonly string[] Hidden = ["/tmp/", "/var/tmp/", "/home/", "/root/"];
 
-    // The section as one line of YAML, or null where there is no device that can become one.
+    // Returns the witness section as one line of YAML, or null if there is no quorum device that can be translated.
     private string? ReadWitness(List<ImportedNode> nodes, ulong sum)
     {
         if (Take("quorum.device", "model") is not { } model)
             return null;
         if (model.Value != "net")
         {
-            Note(model.Line, "quorum.device.model: only net has a counterpart, the witness");
+            Note(model.Line, "quorum.device.model: only the net model has an equivalent (the witness)");
             return null;
         }
         if (sum < 2)
         {
-            Note(model.Line, $"quorum.device: the nodes have {sum} votes together, so that there is nothing for a witness to decide; left out");
+            Note(model.Line, $"quorum.device: not imported, because the nodes have {sum} votes in total, so there is no tie for a witness to break");
             return null;
         }
         var (host, port) = (Take("quorum.device.net", "host"), Take("quorum.device.net", "port"));
         if (host is null || host.Value.Length > HostLengthMax || !IsHost(host.Value))
         {
-            Mistake(host?.Line ?? model.Line, $"quorum.device.net.host is {(host is null ? "missing" : Quoted(host))}, not the name or address of the witness");
+            Mistake(host?.Line ?? model.Line, $"quorum.device.net.host is {(host is null ? "missing" : Quoted(host))}, but must be the host name or address of the witness");
             return null;
         }
         var number = Number(port, "quorum.device.net.port", 1, ushort.MaxValue, WitnessPort);
@@ -49,22 +49,22 @@ internal sealed partial class CorosyncImport
         AddHeuristics(items);
         if (Take("quorum.device.net", "tie_breaker") is { } tieBreaker)
             items.Add($"tie_breaker: {TieBreaker(nodes, tieBreaker, "quorum.device.net.tie_breaker")}");
-        Decide(host.Line, "quorum.device.net.host: the witness is another program (membershipd --witness), and needs certificates: ca.pem, node.pem and node.key beside the configuration");
+        Decide(host.Line, "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: put ca.pem, node.pem and node.key next to the configuration file");
         return $"{{ {string.Join(", ", items)} }}";
     }
 
     private string ReadAlgorithm()
     {
         if (Take("quorum.device.net", "algorithm") is not { } entry)
-            return "ffsplit"; // as in corosync-qdevice(8)
+            return "ffsplit"; // The default in corosync-qdevice(8).
         if (entry.Value is "ffsplit" or "lms")
             return entry.Value;
         if (entry.Value is "2nodelms")
         {
-            Note(entry.Line, "quorum.device.net.algorithm: 2nodelms is lms with two nodes");
+            Note(entry.Line, "quorum.device.net.algorithm: 2nodelms becomes lms, which is equivalent with two nodes");
             return "lms";
         }
-        Mistake(entry.Line, $"quorum.device.net.algorithm is {Quoted(entry)}, neither ffsplit nor lms");
+        Mistake(entry.Line, $"quorum.device.net.algorithm is {Quoted(entry)}, but must be ffsplit or lms");
         return "ffsplit";
     }
 
@@ -77,8 +77,8 @@ internal sealed partial class CorosyncImport
             return votes;
         if (algorithm == "lms" || votes != 1)
             Note(entry.Line, algorithm == "lms"
-                ? $"quorum.device.votes: {votes} are as many as all nodes have; the default, one less, applies"
-                : "quorum.device.votes: with ffsplit the witness has 1 vote, just what an even half lacks");
+                ? $"quorum.device.votes: {votes} is not less than the total votes of the nodes; the default (that total minus 1) applies"
+                : "quorum.device.votes: with ffsplit the witness always has 1 vote, just enough to break an even split");
         return null;
     }
 
@@ -95,22 +95,22 @@ internal sealed partial class CorosyncImport
             entry.IsUsed = true;
             var words = UcarpFile.ShellWords(entry.Value);
             if (mode?.Value is not ("on" or "sync"))
-                Note(entry.Line, $"{Section}.{entry.Key}: mode is off; left out");
+                Note(entry.Line, $"{Section}.{entry.Key}: not imported, because the heuristics mode is off");
             else if (!entry.Value.StartsWith('/'))
-                Decide(entry.Line, $"{Section}.{entry.Key}: its program has no absolute path; left out");
+                Decide(entry.Line, $"{Section}.{entry.Key}: not imported, because the program is not given by an absolute path");
             else if (words.Exists(static word => word.Length == 0 || word.Contains(' ', StringComparison.Ordinal)) || entry.Value.Contains('\\', StringComparison.Ordinal))
-                Decide(entry.Line, $"{Section}.{entry.Key}: it has an argument that is empty, or has blanks or a backslash in it; left out. Put the command into a script");
+                Decide(entry.Line, $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. Put the command in a script");
             else if (commands.Count == HeuristicsMax)
-                Decide(entry.Line, $"{Section}.{entry.Key}: there are more than {HeuristicsMax}; left out");
+                Decide(entry.Line, $"{Section}.{entry.Key}: not imported, because at most {HeuristicsMax} heuristics are supported");
             else
             {
                 commands.Add(ImportedConfiguration.Quote(string.Join(' ', words)));
                 if (words.Exists(static word => Hidden.Any(folder => word.StartsWith(folder, StringComparison.Ordinal))))
-                    Decide(entry.Line, $"{Section}.{entry.Key}: membershipd sees neither the files of others in /tmp nor home folders (PrivateTmp= and ProtectHome= of its unit)");
+                    Decide(entry.Line, $"{Section}.{entry.Key}: membershipd cannot access home directories or other processes' files in /tmp (its unit sets ProtectHome= and PrivateTmp=)");
             }
         }
         if (mode?.Value == "sync" && commands.Count > 0)
-            Note(mode.Line, $"{Section}.mode: the commands run all the time here, as with on");
+            Note(mode.Line, $"{Section}.mode: sync is treated as on, so the commands run continuously");
         if (commands.Count == 0)
             return;
         items.Add($"heuristics: [{string.Join(", ", commands)}]");
@@ -124,11 +124,11 @@ internal sealed partial class CorosyncImport
         var asked = Number(entry, path, 1, int.MaxValue, minimum);
         var applied = Math.Clamp(asked, minimum, maximum);
         if (applied != asked)
-            Differs(entry.Line, string.Create(CultureInfo.InvariantCulture, $"{path}: {applied}ms instead of {asked}ms, because it is {minimum}ms to {maximum}ms"));
+            Differs(entry.Line, string.Create(CultureInfo.InvariantCulture, $"{path}: {applied}ms instead of {asked}ms, because the allowed range is {minimum}ms to {maximum}ms"));
         items.Add(string.Create(CultureInfo.InvariantCulture, $"{key}: {applied}ms"));
     }
 
-    // What the system reads as an address, though it is not written like one (010.0.0.1), is no name.
+    // Text that the system would parse as an address despite its nonstandard form, such as 010.0.0.1, is not accepted as a host name.
     private static bool IsHost(string text) => ForeignAddress.Parse(text) is not null
         || (!IPAddress.TryParse(text, out _) && text.Length > 0 && char.IsAsciiLetterOrDigit(text[0]) && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'));
 }

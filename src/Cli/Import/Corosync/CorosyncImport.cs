@@ -3,8 +3,8 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Turns a corosync.conf into a configuration. Each line without a counterpart gets a note; security never becomes weaker, because there is no weaker one.</summary>
-/// <remarks>Keys and defaults: corosync.conf(5), votequorum(5). A pure function of its inputs.</remarks>
+/// <summary>Translates a corosync.conf to a Membership configuration and reports each line that has no equivalent. The import cannot weaken security, because encryption and authentication are always on.</summary>
+/// <remarks>Keys and defaults follow corosync.conf(5) and votequorum(5). The translation is a pure function of its inputs.</remarks>
 internal sealed partial class CorosyncImport
 {
     private const int TokenDefaultMs = 3000;
@@ -15,7 +15,7 @@ internal sealed partial class CorosyncImport
     private readonly CorosyncSection _root;
     private readonly ImportChoices _choices;
     private readonly List<ImportNote> _notes;
-    private string? _ipVersion; // as soon as a name has to be looked up
+    private string? _ipVersion; // Read lazily, when the first host name needs an address family.
 
     private CorosyncImport(CorosyncSection root, ImportChoices choices, List<ImportNote> notes)
     {
@@ -24,7 +24,7 @@ internal sealed partial class CorosyncImport
         _notes = notes;
     }
 
-    /// <summary>The configuration, or null with at least one mistake among <paramref name="notes"/>.</summary>
+    /// <summary>Translates a parsed corosync.conf. Returns null if <paramref name="notes"/> contains an error.</summary>
     public static ImportedConfiguration? Run(CorosyncSection root, ImportChoices choices, List<ImportNote> notes)
     {
         if (notes.Exists(static note => note.IsMistake))
@@ -34,7 +34,7 @@ internal sealed partial class CorosyncImport
         return notes.Exists(static note => note.IsMistake) ? null : configuration;
     }
 
-    /// <summary>The host names in the node list, which have to be looked up.</summary>
+    /// <summary>Returns the host names in the nodelist that must be resolved before translation.</summary>
     public static IReadOnlyList<string> HostNames(CorosyncSection root) =>
     [
         .. root.All().Where(static section => section.Path == NodePath).SelectMany(static section => section.Entries)
@@ -47,13 +47,13 @@ internal sealed partial class CorosyncImport
         var interfaces = ReadInterfaces();
         var nodes = ReadNodes(interfaces, out var links);
         if (nodes.Count == 0)
-            return null; // the mistake that they are missing is told; the rest depends on them
+            return null; // The missing nodes were already reported as an error, and all other settings depend on them.
         var (token, consensus) = ReadTiming(nodes.Count);
         var configuration = new ImportedConfiguration
         {
             Cluster = ReadCluster(),
             Source = "a corosync.conf",
-            OldKey = "that of corosync is of another kind",
+            OldKey = "corosync keys are not compatible",
             TokenMs = token,
             ConsensusMs = consensus,
             LinkPolicy = ReadLinkPolicy(),
@@ -73,12 +73,12 @@ internal sealed partial class CorosyncImport
             return chosen;
         if (entry is not null && IsName(entry.Value))
             return entry.Value;
-        var problem = entry is null ? "there is none" : $"{Quoted(entry)} is not 1 to 63 letters, digits, . _ -";
-        Tell(entry, entry?.Line ?? 0, $"totem.cluster_name: {problem}; the cluster is called \"{Fallback}\" (choose with --cluster NAME)");
+        var problem = entry is null ? "missing" : $"{Quoted(entry)} is not a valid name (1 to 63 letters, digits, . _ -)";
+        Tell(entry, entry?.Line ?? 0, $"totem.cluster_name: {problem}; the cluster is named \"{Fallback}\" (choose with --cluster NAME)");
         return Fallback;
     }
 
-    // corosync adds the coefficient for each node of a nodelist beyond two, and so do we: the cluster shall not become more nervous by moving.
+    // Corosync adds token_coefficient for each nodelist entry beyond two. The import does the same, so that migration does not make failure detection more aggressive.
     private (long? Token, long? Consensus) ReadTiming(int nodes)
     {
         var (token, coefficient, consensus) = (Take("totem", "token"), Take("totem", "token_coefficient"), Take("totem", "consensus"));
@@ -88,31 +88,31 @@ internal sealed partial class CorosyncImport
         var perNode = Number(coefficient, "totem.token_coefficient", 0, ImportRules.TokenMaxMs, TokenCoefficientMs);
         var configured = Number(token, "totem.token", 1, int.MaxValue, TokenDefaultMs);
         if (_notes.Count(static note => note.IsMistake) > mistakes)
-            return (null, null); // nothing can be said of a value that is none
+            return (null, null); // The timeouts cannot be derived from an invalid value.
         var beyondTwo = _root.All().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
         var effective = Math.Clamp(configured + (beyondTwo * perNode), ImportRules.TokenMinMs, ImportRules.TokenMaxMs);
-        Note((token ?? coefficient ?? consensus)!.Line, // one of them is there
-            $"totem.token: {effective}ms, which is {configured}ms{(beyondTwo == 0 ? "" : $" and {perNode}ms for each node beyond two")}, within {ImportRules.TokenMinMs}ms to {ImportRules.TokenMaxMs}ms; timing: lan would notice failures sooner");
+        Note((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
+            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ImportRules.TokenMinMs}ms to {ImportRules.TokenMaxMs}ms); timing: lan would detect failures sooner");
         if (consensus is null)
             return (effective, null);
         var asked = Number(consensus, "totem.consensus", 1, int.MaxValue, effective * 6 / 5);
         var least = ((effective * 6) + 4) / 5;
         var applied = Math.Clamp(asked, least, ConsensusMaxMs);
         if (applied != asked)
-            Differs(consensus.Line, $"totem.consensus: {applied}ms instead of {asked}ms, because it is at least 1.2 x token and at most {ConsensusMaxMs}ms");
+            Differs(consensus.Line, $"totem.consensus: {applied}ms instead of {asked}ms, because it must be at least 1.2 x token and at most {ConsensusMaxMs}ms");
         return (effective, applied);
     }
 
     private string? ReadLinkPolicy()
     {
-        var old = Take("totem", "rrp_mode");   // of corosync 1 and 2
+        var old = Take("totem", "rrp_mode");   // The name of link_mode in corosync 1 and 2.
         if ((Take("totem", "link_mode") ?? old) is not { } mode || (mode == old && mode.Value == "none"))
             return null;
         if (mode.Value is "passive" or "active")
             return mode.Value;
         if (mode.Value == "rr")
             return "round-robin";
-        Note(mode.Line, $"totem.{mode.Key}: {Quoted(mode)} is neither passive, active nor rr; passive, the default, applies");
+        Note(mode.Line, $"totem.{mode.Key}: {Quoted(mode)} is not passive, active or rr; the default (passive) applies");
         return null;
     }
 
@@ -124,7 +124,7 @@ internal sealed partial class CorosyncImport
             : [.. entries.Select(entry => (int)Math.Max(1, Number(entry, "totem.interface.knet_link_priority", 0, PriorityMax, 1)))]; // corosync.conf(5): 0 is treated as 1
     }
 
-    // Every line that nothing was made of is told, with what is there instead.
+    // Reports every entry that the import did not use, together with what replaces it.
     private void NoteTheRest()
     {
         foreach (var section in _root.All())
@@ -135,7 +135,7 @@ internal sealed partial class CorosyncImport
             }
     }
 
-    // The last line counts, as in corosync.
+    // Marks all entries with this key as used and returns the last one, which is the one that corosync applies.
     private CorosyncEntry? Take(string section, string key) => TakeLast(_root.All().Where(each => each.Path == section), key);
 
     private CorosyncEntry? Take(CorosyncSection section, string key) => TakeLast([section], key);
@@ -146,7 +146,7 @@ internal sealed partial class CorosyncImport
         foreach (var entry in sections.SelectMany(static section => section.Entries).Where(entry => entry.Key == key).OrderBy(static entry => entry.Line))
         {
             if (last is not null)
-                Note(last.Line, $"{key}: line {entry.Line} says it again, and the last one counts");
+                Note(last.Line, $"{key}: overridden by line {entry.Line}");
             entry.IsUsed = true;
             last = entry;
         }
@@ -161,16 +161,16 @@ internal sealed partial class CorosyncImport
             return fallback;
         if (long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= minimum && number <= maximum)
             return number;
-        Mistake(entry.Line, $"{path} is {Quoted(entry)}, not a number from {minimum} to {maximum}");
+        Mistake(entry.Line, $"{path} is {Quoted(entry)}, but must be a number from {minimum} to {maximum}");
         return fallback;
     }
 
-    // A value with a comment behind it is not what its author believes: nothing else is put in its place.
+    // Reports that a fallback name is used. A value with a trailing comment is an error instead: corosync treats the comment as part of the value, which the author did not intend.
     private void Tell(CorosyncEntry? entry, int line, string text) => _notes.Add(new ImportNote(line, entry is not null && HasComment(entry) ? NoteKind.Mistake : NoteKind.Information, text));
 
     private static bool HasComment(CorosyncEntry entry) => entry.Value.Contains('#', StringComparison.Ordinal);
 
-    private static string Quoted(CorosyncEntry entry) => HasComment(entry) ? $"\"{entry.Value}\" (corosync has no comment behind a value)" : $"\"{entry.Value}\"";
+    private static string Quoted(CorosyncEntry entry) => HasComment(entry) ? $"\"{entry.Value}\" (corosync does not support comments after a value)" : $"\"{entry.Value}\"";
 
     private static bool IsName(string text) => ConfigInitCommand.IsName(text);
 

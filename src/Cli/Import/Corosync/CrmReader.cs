@@ -3,7 +3,7 @@ using Membership.Cli.Import.Routers;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Sorts the statements of <c>crm configure show</c> into a <see cref="PacemakerFile"/>.</summary>
+/// <summary>Parses the output of <c>crm configure show</c> into a <see cref="PacemakerFile"/>.</summary>
 internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
 {
     private const string EndMark = "end";
@@ -13,15 +13,15 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
 
     private readonly Dictionary<string, List<string>> _templates = new(StringComparer.Ordinal);
 
-    /// <summary>Reads any text.</summary>
+    /// <summary>Parses the crm shell text. Invalid input is reported as import notes rather than exceptions.</summary>
     public void Read(string text)
     {
         var statements = new List<(int Number, List<string> Words)>();
         foreach (var (number, line) in Lines(text))
         {
-            // An open quote would swallow the rest of the line, and with it perhaps a password.
+            // Append a sentinel word to detect an unclosed quote, which would swallow the rest of the line, possibly including a password.
             if (UcarpFile.ShellWords($"{line} {EndMark}") is not [.. var words, EndMark])
-                Refuse(new OriginalLine(file.Name, number, ""), "a quote is never closed; close it");
+                Refuse(new OriginalLine(file.Name, number, ""), "the line has an unclosed quote; close it");
             else if (words is [var first, ..] && statements.Count > 0
                 && (Sections.Contains(first) || first.Contains('=', StringComparison.Ordinal)))
                 statements[^1].Words.AddRange(words);
@@ -40,7 +40,7 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
         switch (words)
         {
             case [var kind, .. var rest] when Names(kind, rest).Any(IsSetting):
-                Refuse(at(""), $"{kind}: a setting stands in place of a name; correct the line");
+                Refuse(at(""), $"{kind}: found a setting where a name is expected; correct the line");
                 break;
             case [] or ["commit"]:
                 break;
@@ -78,7 +78,7 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
         }
     }
 
-    // The words of a statement that notes will quote. A misplaced setting among them may be a password.
+    // Returns the words of a statement that may be quoted in notes. A misplaced setting among them could expose a password.
     private static IEnumerable<string> Names(string kind, List<string> words) => kind switch
     {
         "primitive" or "rsc_template" => words.Take(2),
@@ -114,7 +114,7 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
         file.Devices.Add(new PacemakerDevice(origin, name, type["stonith:".Length..], [.. own, .. inherited]));
     }
 
-    // The keyword params is optional at the beginning.
+    // The "params" keyword is optional before the first parameters.
     private static List<ForeignSetting> Settings(Func<string, OriginalLine> at, List<string> words, Action<string>? refuse)
     {
         var settings = new List<ForeignSetting>();
@@ -135,8 +135,8 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
                 Add(section == "meta" || (section == "" && name == "description") ? $"meta {name}" : name, value);
             else
             {
-                // Not quoted: it may be the second half of a password.
-                refuse?.Invoke("its settings have a rule, a reference or a word that is not NAME=VALUE; quote values with blanks, "
+                // Do not include the word in the message, because it may be the second half of a password.
+                refuse?.Invoke("its settings contain a rule, a reference or a word that is not NAME=VALUE; quote values that contain spaces, "
                     + $"or {PacemakerFile.Export}");
                 break;
             }
@@ -155,7 +155,7 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
             else if (word.EndsWith(':'))
                 (kind, target, index) = (LevelTarget.Name, word[..^1], 0);
             else if (word.Split(',') is var devices && devices.Contains(""))
-                Refuse(at(""), $"fencing_topology {word}: write the devices of one level with commas and without blanks");
+                Refuse(at(""), $"fencing_topology {word}: separate the devices of a level with commas and no spaces");
             else
                 file.Levels.Add(new PacemakerLevel(at($"fencing_topology {$"{target} {word}".TrimStart()}"), kind, target, ++index,
                     devices));

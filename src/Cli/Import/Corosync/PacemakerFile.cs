@@ -2,51 +2,49 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>A stonith resource of Pacemaker.</summary>
-/// <param name="Origin">Without its parameters: a password may be among them.</param>
-/// <param name="Name">Its id.</param>
-/// <param name="Type">A fence agent, or a plug-in of heartbeat.</param>
-/// <param name="Settings">Its parameters, and its other settings under names like <c>meta target-role</c> and <c>op monitor</c>.</param>
+/// <summary>A Pacemaker stonith resource (fence device).</summary>
+/// <param name="Origin">The source line, with the parameters omitted because they may include a password.</param>
+/// <param name="Name">The resource id.</param>
+/// <param name="Type">The name of a fence agent or of a heartbeat STONITH plug-in.</param>
+/// <param name="Settings">The resource's parameters, plus its other settings under names such as <c>meta target-role</c> and <c>op monitor</c>.</param>
 internal sealed record PacemakerDevice(OriginalLine Origin, string Name, string Type, IReadOnlyList<ForeignSetting> Settings);
 
-/// <summary>How a fencing level selects its nodes. A node uses the levels of the first kind that selects it.</summary>
+/// <summary>The way a fencing level selects its nodes, in order of precedence. A node uses only the levels of the first kind that matches it.</summary>
 internal enum LevelTarget
 {
-    /// <summary>By name.</summary>
+    /// <summary>The level selects a node by its name.</summary>
     Name,
 
-    /// <summary>By a regular expression.</summary>
+    /// <summary>The level selects nodes whose names match a regular expression.</summary>
     Pattern,
 
-    /// <summary>By a node attribute, written NAME=VALUE.</summary>
+    /// <summary>The level selects nodes by a node attribute, written as NAME=VALUE.</summary>
     Attribute,
 
-    /// <summary>Every node.</summary>
+    /// <summary>The level applies to every node.</summary>
     All,
 }
 
-/// <summary>Devices that must all be off for one node.</summary>
-/// <param name="Index">Levels are tried in this order.</param>
-/// <param name="Devices">Their ids.</param>
+/// <summary>A level of Pacemaker's fencing topology: a set of devices that must all be off for a node to count as fenced.</summary>
+/// <param name="Index">The position of the level. Levels are tried in ascending order.</param>
+/// <param name="Devices">The resource ids of the level's devices.</param>
 internal sealed record PacemakerLevel(OriginalLine Origin, LevelTarget Kind, string Target, int Index, IReadOnlyList<string> Devices);
 
-/// <summary>A node as Pacemaker knows it.</summary>
-/// <param name="Id">Usually corosync's nodeid.</param>
+/// <summary>A node entry in the Pacemaker configuration.</summary>
+/// <param name="Id">Pacemaker's node id, which is usually the corosync nodeid.</param>
 internal sealed record PacemakerNode(OriginalLine Origin, string Id, string Name, IReadOnlyList<ForeignSetting> Attributes);
 
-/// <summary>Any other part of the configuration: a resource, a constraint, defaults, an alert.</summary>
-/// <param name="Agent">For a primitive, like <c>ocf:heartbeat:IPaddr2</c>; otherwise empty.</param>
+/// <summary>A Pacemaker configuration element that is not imported, such as a resource, constraint, default or alert.</summary>
+/// <param name="Agent">The resource agent of a primitive, such as <c>ocf:heartbeat:IPaddr2</c>. Empty for other elements.</param>
 internal sealed record PacemakerItem(OriginalLine Origin, string Agent = "");
 
-/// <summary>
-/// The configuration of Pacemaker, from its CIB or from <c>crm configure show</c>. Every part of the input is in one of the lists.
-/// </summary>
+/// <summary>A Pacemaker configuration, parsed from a CIB or from <c>crm configure show</c> output. Every element of the input appears in one of the lists.</summary>
 /// <param name="Name">The path of the file.</param>
 internal sealed partial record PacemakerFile(string Name)
 {
-    /// <summary>How to get a readable file.</summary>
+    /// <summary>Instructions for exporting Pacemaker's configuration in an importable format. Appended to error messages.</summary>
     public const string Export =
-        "write the configuration as XML with cibadmin --query > cib.xml (or pcs cluster cib cib.xml), and import that";
+        "export the configuration as XML with cibadmin --query > cib.xml (or pcs cluster cib cib.xml) and import that file";
 
     /// <summary>The stonith resources.</summary>
     public List<PacemakerDevice> Devices { get; } = [];
@@ -60,32 +58,32 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>Cluster properties.</summary>
     public List<ForeignSetting> Properties { get; } = [];
 
-    /// <summary>Location constraints with the score -INFINITY. Each is among <see cref="Others"/> too.</summary>
+    /// <summary>The location constraints with the score -INFINITY. Each one also appears in <see cref="Others"/>.</summary>
     public List<(string Resource, string Node)> Bans { get; } = [];
 
-    /// <summary>Groups and clones: the ids of their members, and their settings, which the members inherit.</summary>
+    /// <summary>The groups and clones, each with the ids of its members and the settings that the members inherit.</summary>
     public List<(string Name, IReadOnlyList<string> Members, IReadOnlyList<ForeignSetting> Settings)> Parents { get; } = [];
 
-    /// <summary>Everything else.</summary>
+    /// <summary>The configuration elements that are not imported and are only reported.</summary>
     public List<PacemakerItem> Others { get; } = [];
 
-    /// <summary>Whether a text comes from Pacemaker or its tools, in a readable form or not.</summary>
+    /// <summary>Returns whether the text comes from Pacemaker or its tools, even if its format cannot be imported.</summary>
     public static bool Is(string text) => IsXml(text) || Statement().IsMatch(text) || Pcs().IsMatch(text);
 
-    /// <summary>Reads any text; what is wrong goes to <paramref name="notes"/>.</summary>
+    /// <summary>Parses a Pacemaker configuration in XML or crm shell format. Errors are added to <paramref name="notes"/>.</summary>
     public static PacemakerFile Read(string file, string text, List<ImportNote> notes)
     {
         var read = new PacemakerFile(file);
         if (IsXml(text))
             new CibReader(read, notes).Read(text);
         else if (Pcs().IsMatch(text))
-            notes.Add(new ImportNote(0, NoteKind.Mistake, $"commands and output of pcs are not read; {Export}") { File = file });
+            notes.Add(new ImportNote(0, NoteKind.Mistake, $"pcs commands and pcs output cannot be imported; {Export}") { File = file });
         else
             new CrmReader(read, notes).Read(text);
         return read;
     }
 
-    /// <summary>Whether a score forbids a placement.</summary>
+    /// <summary>Returns whether a constraint score is -INFINITY, which bans the resource from the node.</summary>
     public static bool IsBan(string score) => score.ToLowerInvariant() is "-inf" or "-infinity" or "-1000000";
 
     private static bool IsXml(string text) => text.TrimStart().StartsWith('<');

@@ -23,16 +23,16 @@ internal static class PacemakerLeftovers
                     $"{node.Origin.Text}: not imported; corosync.conf has no such node"));
             else if (node.Attributes.Count > 0)
                 notes.Add(ImportNote.At(node.Origin, NoteKind.Decision,
-                    $"{node.Origin.Text}: its attributes are not "
+                    $"{node.Origin.Text}: the node's attributes are not "
                         + $"imported: {string.Join(", ", node.Attributes.Select(static each => each.Name))}"));
     }
 
     private static string Remedy(string agent) => agent.Split(':') switch
     {
         [""] => "see docs/operating/from-corosync.md, \"Resources, constraints and properties\"",
-        [.., "IPaddr" or "IPaddr2" or "IPv6addr"] => "write it into resources: with type: ip",
-        ["systemd" or "service", ..] => "write it into resources: with type: systemd",
-        ["lsb" or "heartbeat", ..] => "write it into resources: with type: script",
-        _ => "there is no type for OCF agents: run the service as a unit or a script",
+        [.., "IPaddr" or "IPaddr2" or "IPv6addr"] => "add it under resources: with type: ip",
+        ["systemd" or "service", ..] => "add it under resources: with type: systemd",
+        ["lsb" or "heartbeat", ..] => "add it under resources: with type: script",
+        _ => "OCF agents are not supported: run the service as a systemd unit or a script",
     };
 }

@@ -1,9 +1,9 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Gives the nodes of a corosync.conf the fence devices that Pacemaker has for them. A pure function of its inputs.</summary>
+/// <summary>Assigns Pacemaker's fence devices to the nodes imported from corosync.conf. The result is a pure function of the inputs.</summary>
 internal sealed class PacemakerPower
 {
-    /// <summary>A device that can be used, with the plug of each node that it fences.</summary>
+    /// <summary>An importable fence device, with the plug of each node that it fences, keyed by node name.</summary>
     private sealed record Usable(PowerPlugin Plugin, Dictionary<string, string> Plugs);
 
     private readonly IReadOnlyList<ImportedNode> _nodes;
@@ -30,10 +30,8 @@ internal sealed class PacemakerPower
 
     private OriginalLine WholeFile => new(_file.Name, 0, "");
 
-    /// <summary>
-    /// The configuration with the devices. Everything else in the file gets a note; after a mistake the result must not be used.
-    /// </summary>
-    /// <param name="agents">The parameters of the installed agents.</param>
+    /// <summary>Returns the configuration with the fence devices added, and reports everything else in the Pacemaker file in notes. The result must not be used if an error was reported.</summary>
+    /// <param name="agents">The parameter names accepted by each installed fence agent.</param>
     public static ImportedConfiguration AddTo(
         ImportedConfiguration configuration, PacemakerFile file, List<ImportNote> notes,
         IReadOnlyDictionary<string, IReadOnlySet<string>>? agents = null)
@@ -53,13 +51,13 @@ internal sealed class PacemakerPower
     {
         if (_file.Devices.Count == 0)
         {
-            Report(WholeFile, NoteKind.Decision, "there is no stonith resource");
+            Report(WholeFile, NoteKind.Decision, "the Pacemaker configuration has no stonith resource");
             return;
         }
         if (TakeProperty("enabled").Exists(static each => each.Value.ToLowerInvariant() is "false" or "off" or "no" or "n" or "0"))
             Report(WholeFile, NoteKind.Decision,
-                "stonith-enabled is false: pacemaker did not use its devices, and from now on they are used. "
-                + "Try each with mbr fence test NODE, or delete fence:");
+                "stonith-enabled is false: Pacemaker did not use its fence devices, but the new cluster will. "
+                + "Test each with mbr fence test NODE, or remove the fence: entries");
         var timeout = PowerTimes.Longest(TakeProperty("timeout"), (kind, text) => Report(WholeFile, kind, text));
         var staysOff = TakeProperty("action").Exists(static each => each.Value is "off" or "poweroff");
         var ids = new HashSet<string>(StringComparer.Ordinal);
@@ -68,10 +66,10 @@ internal sealed class PacemakerPower
             if (!ids.Add(device.Name))
                 Report(device.Origin, NoteKind.Mistake, "another device has the same id; rename or delete one");
             else if (StonithPlugins.DoesInstead(device.Type) is { } instead && _powerless.Add(device.Name))
-                Report(device.Origin, NoteKind.Decision, $"left out, because it does not make certain that a machine is off: {instead}");
+                Report(device.Origin, NoteKind.Decision, $"not imported, because it does not guarantee that the node is powered off: {instead}");
             else if (StonithPlugins.AgentOf(device.Type) is not { } agent)
-                Report(device.Origin, NoteKind.Decision, "left out, because nobody here knows whether it cuts the power of a machine; "
-                    + "if it does, write it into fence: of the nodes with cuts: power");
+                Report(device.Origin, NoteKind.Decision, "not imported, because this fence agent is unknown and may not power off the node; "
+                    + "if it does, add it to the nodes' fence: entries with cuts: power");
             else
                 ReadDevice(device, agent, timeout, staysOff, agents?.GetValueOrDefault(device.Type));
         }
@@ -85,11 +83,11 @@ internal sealed class PacemakerPower
         var roles = settings.TakeAll(static each => each.Name.Replace('_', '-') is "meta target-role" or "target-role");
         if (roles.Exists(static role => PacemakerNames.IsSame(role.Value, "stopped")) || banned.Count == _nodes.Count)
         {
-            Report(device.Origin, NoteKind.Decision, "left out, because it is disabled (target-role=Stopped, or banned from all nodes); "
-                + "if it works, enable it in the input");
+            Report(device.Origin, NoteKind.Decision, "not imported, because it is disabled (target-role=Stopped, or banned from all nodes); "
+                + "if it works, enable it in the input file");
             return;
         }
-        // Problems of a device matter only if a node of this cluster uses it.
+        // Defer the device's notes, because they matter only if a node of this cluster uses the device.
         var pending = new List<(NoteKind Kind, string Text)>();
         var plugin = new PowerPluginReader(device.Origin, device.Type, settings, (kind, text) => pending.Add((kind, text)))
         {
@@ -120,7 +118,7 @@ internal sealed class PacemakerPower
         return (family, new ForeignSettings(settings));
     }
 
-    // A node with a topology uses only that; otherwise each of its devices is a level.
+    // A node with a fencing topology uses only those levels. Otherwise, each device that fences the node becomes a separate level.
     private ImportedNode WithDevices(ImportedNode node)
     {
         bool Fences(string id) => _usable.TryGetValue(id, out var device) && device.Plugs.ContainsKey(node.Name);
@@ -135,14 +133,14 @@ internal sealed class PacemakerPower
         foreach (var level in levels)
         {
             var (power, shown) = (level.FindAll(id => !_powerless.Contains(id)), $"level {string.Join(',', level)} of {node.Name}");
-            // A missing device may feed a second power supply, so the rest of its level proves nothing.
+            // The missing device may feed a second power supply, so the remaining devices of the level cannot prove that the node is off.
             if (power.Find(id => !Fences(id)) is { } missing)
-                Report(WholeFile, NoteKind.Decision, $"{shown}: left out as a whole, because {missing} is not imported for that node");
+                Report(WholeFile, NoteKind.Decision, $"{shown}: the whole level is skipped, because {missing} is not imported for that node");
             else if (power.Count > 0)
             {
                 if (power.Count < level.Count)
                     Report(WholeFile, NoteKind.Decision,
-                        $"{shown}: only {string.Join(',', power)} is imported, and runs without the checks of the others");
+                        $"{shown}: only {string.Join(',', power)} is imported, and it runs without the checks made by the level's other devices");
                 fence.Add(power.ConvertAll(id => _devices.For(_usable[id].Plugin, _usable[id].Plugs[node.Name])));
                 _used.UnionWith(power.Select(id => (id, node.Name)));
             }
@@ -157,7 +155,7 @@ internal sealed class PacemakerPower
         foreach (var (id, device) in _usable)
             if (device.Plugs.Keys.Where(node => !_used.Contains((id, node))).ToList() is [_, ..] nodes)
                 Report(device.Plugin.Origin, NoteKind.Decision,
-                    $"not imported for {string.Join(", ", nodes)}: no imported fencing level there has it");
+                    $"not imported for {string.Join(", ", nodes)}: no imported fencing level of theirs uses the device");
     }
 
     private ImportedConfiguration WithDelay(ImportedConfiguration configuration)
@@ -167,12 +165,12 @@ internal sealed class PacemakerPower
             delays.Add((property.Origin, PowerTimes.Longest([property], (kind, text) => Report(WholeFile, kind, text)) ?? TimeSpan.Zero));
         delays.RemoveAll(static each => each.Delay == TimeSpan.Zero);
         var carried = delays.Count == 0 ? null : PowerTimes.FencingDelay(configuration, delays.Max(static each => each.Delay));
-        const string Order = "of two nodes the one with fewer exclusive resources waits";
+        const string Order = "in a two-node cluster, the node with fewer exclusive resources waits before it fences";
         foreach (var (origin, _) in delays)
             Report(origin, NoteKind.Difference,
                 carried is { } delay ? $"its delay becomes fencing.delay: {PowerTimes.Text(delay)}; {Order}"
-                : _nodes.Count == 2 ? $"its delay is left out: {Order}, for fencing.delay, whose default is at least as long"
-                : "its delay is left out: only the partition with quorum fences, so there is no race");
+                : _nodes.Count == 2 ? $"its delay is not imported: the default fencing.delay is at least as long; {Order}"
+                : "its delay is not imported: only the partition with quorum fences, so there is no fence race");
         return configuration with { FencingDelay = carried };
     }
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>The fencing levels of each node.</summary>
+/// <summary>Resolves Pacemaker's fencing topology into the fencing levels of each node.</summary>
 internal sealed class PacemakerTopology
 {
     private static readonly TimeSpan MatchLimit = TimeSpan.FromSeconds(1);
@@ -11,13 +11,13 @@ internal sealed class PacemakerTopology
     private readonly IReadOnlyList<PacemakerLevel> _levels;
     private readonly List<ImportNote> _notes;
 
-    /// <summary>Selects the levels of each node; what is wrong goes to <paramref name="notes"/>.</summary>
+    /// <summary>Selects the levels that apply to each node. Errors are added to <paramref name="notes"/>.</summary>
     public PacemakerTopology(IReadOnlyList<ImportedNode> nodes, PacemakerFile file, PacemakerNames names, List<ImportNote> notes)
     {
         (_levels, _notes) = (file.Levels, notes);
         var ids = file.Devices.Select(static device => device.Name).ToHashSet(StringComparer.Ordinal);
         foreach (var level in _levels.Where(level => level.Devices.Count == 0 || !level.Devices.All(ids.Contains)))
-            Report(level, NoteKind.Mistake, "it names a device that is not in the file; add the device, or correct the level");
+            Report(level, NoteKind.Mistake, "the level refers to a device that is not in the file; add the device, or correct the level");
         foreach (var node in nodes)
         {
             var matching = _levels.Where(level => Selects(level, node, names)).GroupBy(static level => level.Kind)
@@ -26,11 +26,11 @@ internal sealed class PacemakerTopology
             if (matching is [{ Kind: not LevelTarget.Name } first, ..]
                 && matching.Find(level => level.Target != first.Target) is { } second)
                 Report(second, NoteKind.Mistake,
-                    $"both {first.Target} and {second.Target} select {node.Name}; write its levels under its name");
+                    $"both {first.Target} and {second.Target} select {node.Name}; define that node's levels by node name");
         }
     }
 
-    /// <summary>The ids of the devices in each level of a node, in order. Empty: the node has no topology.</summary>
+    /// <summary>Returns the device ids of each of the node's levels, in level order. Empty if the node has no fencing topology.</summary>
     public List<List<string>> LevelsOf(ImportedNode node) =>
     [
         .. _selected[node.Name].GroupBy(static level => level.Index).OrderBy(static same => same.Key)
@@ -38,15 +38,15 @@ internal sealed class PacemakerTopology
     ];
 
     /// <summary>Reports the levels that no node uses.</summary>
-    /// <param name="usedAlone">Ids of the devices that fence a node without topology.</param>
+    /// <param name="usedAlone">The ids of the devices that fence a node that has no fencing topology.</param>
     public void ReportUnused(IReadOnlySet<string> usedAlone)
     {
-        const string Unused = "it is for no node of the corosync.conf by its name, pattern or attribute";
+        const string Unused = "the level matches no node in corosync.conf by name, pattern or attribute";
         var used = _selected.Values.SelectMany(static levels => levels).ToHashSet();
         foreach (var level in _levels.Where(level => !used.Contains(level)))
             if (level.Devices.Count > 1 && level.Devices.Any(usedAlone.Contains))
                 Report(level, NoteKind.Mistake,
-                    $"{Unused}, so one of its devices alone would count as power-off; correct its target, or delete it");
+                    $"{Unused}, so a node would count as fenced when only one of its devices is off; correct the level's target, or delete the level");
             else
                 Report(level, NoteKind.Decision, $"not imported: {Unused}, or more specific levels replace it");
     }
@@ -61,7 +61,7 @@ internal sealed class PacemakerTopology
 
     private bool Matches(PacemakerLevel level, string name)
     {
-        const string Problem = "its pattern cannot be evaluated here; write the levels under the names of the nodes";
+        const string Problem = "the level's pattern cannot be evaluated by the importer; define the levels by node name";
         if (level.Target.Contains("[:", StringComparison.Ordinal))   // .NET would misread a POSIX class like [[:digit:]]
             Report(level, NoteKind.Mistake, Problem);
         try

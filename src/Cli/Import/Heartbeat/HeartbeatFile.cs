@@ -1,25 +1,25 @@
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>A line that says something: its first word and those behind it.</summary>
+/// <summary>A non-empty line of a heartbeat file, split into its first word and the arguments that follow it.</summary>
 internal sealed record HeartbeatLine(OriginalLine Origin, string Word, IReadOnlyList<string> Arguments)
 {
-    /// <summary>The second word; null: there is none.</summary>
+    /// <summary>The first argument, or null if the line has no arguments.</summary>
     public string? First => Arguments is [var first, ..] ? first : null;
 }
 
-/// <summary>Reads the lines of ha.cf, haresources and authkeys. Takes any bytes.</summary>
+/// <summary>Splits heartbeat's ha.cf, haresources and authkeys files into lines and words. Accepts arbitrary bytes without throwing.</summary>
 internal static class HeartbeatFile
 {
-    private static readonly char[] Blanks = [' ', '\t', '\r', '\v', '\f', '\u00a0'];   // the last one comes with what is copied from web pages
+    private static readonly char[] Blanks = [' ', '\t', '\r', '\v', '\f', '\u00a0'];   // No-break spaces appear in text copied from web pages.
     private static readonly char[] BlanksAndCommas = [.. Blanks, ','];
 
-    /// <summary>The lines of ha.cf: words stand between blanks or commas.</summary>
+    /// <summary>Parses ha.cf, in which words are separated by whitespace or commas.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, BlanksAndCommas, joins: false).Select(WithCommasOfDevice).Select(WithoutSign).Select(WithoutPassword)];
 
-    /// <summary>The lines of haresources: a backslash at the end goes on with the next line.</summary>
+    /// <summary>Parses haresources, in which a trailing backslash continues a line.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadGroups(string file, byte[] bytes) => Read(file, bytes, Blanks, joins: true);
 
-    /// <summary>The lines of authkeys. What is shown of them never has the key.</summary>
+    /// <summary>Parses authkeys. The key is removed from each line's display text, so that it never appears in notes.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadKeys(string file, byte[] bytes) =>
     [
         .. Read(file, bytes, Blanks, joins: false).Select(static line => line with { Origin = line.Origin with { Text = $"{line.Word} {line.First}".TrimEnd() } }),
@@ -41,7 +41,7 @@ internal static class HeartbeatFile
         return lines;
     }
 
-    /// <summary>Some write <c>deadtime = 10</c> or <c>deadtime: 10</c>.</summary>
+    /// <summary>Removes the separator from a directive written as <c>deadtime = 10</c> or <c>deadtime: 10</c>.</summary>
     private static HeartbeatLine WithoutSign(HeartbeatLine line)
     {
         var sign = line.Word.AsSpan().IndexOfAny(':', '=');
@@ -51,13 +51,13 @@ internal static class HeartbeatFile
         return line with { Word = line.Word[..sign], Arguments = rest.Length == 0 ? line.Arguments : [rest, .. line.Arguments] };
     }
 
-    /// <summary>Only blanks separate the values of a fence device: a password or a host list may have commas.</summary>
+    /// <summary>Splits a <c>stonith_host</c> line on whitespace only, because a password or a host list may contain commas.</summary>
     private static HeartbeatLine WithCommasOfDevice(HeartbeatLine line) =>
         line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Word && HeartbeatWords.Meant(word) == "stonith_host"
             ? line with { Arguments = rest }
             : line;
 
-    /// <summary>What is shown of a fence device or a variable never has its values.</summary>
+    /// <summary>Removes the values from the display text of <c>stonith_host</c> and <c>env</c> lines, because they may be secrets.</summary>
     private static HeartbeatLine WithoutPassword(HeartbeatLine line) => (HeartbeatWords.Meant(line.Word), line.Arguments) switch
     {
         ("stonith_host", [var user, var type, _, ..]) =>

@@ -1,28 +1,28 @@
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>The configuration of heartbeat as it lies on one machine, usually in /etc/ha.d.</summary>
-/// <param name="Folder">Where it was read.</param>
-/// <param name="Directives">Lines of ha.cf.</param>
-/// <param name="Groups">Lines of haresources; null: there is no such file.</param>
-/// <param name="Keys">Lines of authkeys; null: there is no such file.</param>
-/// <param name="KeysMode">Who may read authkeys.</param>
+/// <summary>The heartbeat configuration files of one node, usually read from /etc/ha.d.</summary>
+/// <param name="Folder">The directory from which the files were read.</param>
+/// <param name="Directives">The lines of ha.cf.</param>
+/// <param name="Groups">The lines of haresources, or null if the file does not exist.</param>
+/// <param name="Keys">The lines of authkeys, or null if the file does not exist.</param>
+/// <param name="KeysMode">The file permissions of authkeys.</param>
 internal sealed record HeartbeatHost(
     string Folder, IReadOnlyList<HeartbeatLine> Directives, IReadOnlyList<HeartbeatLine>? Groups, IReadOnlyList<HeartbeatLine>? Keys, UnixFileMode KeysMode)
 {
-    /// <summary>The file that names the nodes.</summary>
+    /// <summary>The name of heartbeat's main configuration file, which lists the nodes.</summary>
     public const string Main = "ha.cf";
 
-    /// <summary>The file that says what runs where.</summary>
+    /// <summary>The name of the file that defines the resource groups and their preferred nodes.</summary>
     public const string Resources = "haresources";
 
-    /// <summary>The file with the keys.</summary>
+    /// <summary>The name of the file that contains the authentication keys.</summary>
     public const string Secrets = "authkeys";
 
-    /// <summary>The path of one of its files.</summary>
+    /// <summary>Returns the path of a file in this node's configuration directory.</summary>
     public string PathOf(string file) => Path.Combine(Folder, file);
 }
 
-/// <summary>What one or both machines of a heartbeat cluster have; the first one decides where they differ.</summary>
+/// <summary>The heartbeat configuration of one or both nodes of a cluster. If the nodes' files differ, the first node's files take precedence.</summary>
 internal sealed record HeartbeatConfiguration(IReadOnlyList<HeartbeatHost> Hosts) : IForeignConfiguration
 {
     public string Name => string.Join(" and ", Hosts.Select(static host => host.Folder));

@@ -5,15 +5,15 @@ using Membership.Daemon.Text;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <content>Links: one for each medium, with an address of every node in its network. An address that nobody here can know is asked for: two cables must not become one link.</content>
+/// <content>Creates one link per heartbeat medium, with each node's address in that network. The operator must supply any address that cannot be determined, so that two redundant networks are never merged into one link.</content>
 internal sealed partial class HeartbeatImport
 {
     private Dictionary<string, List<IPEndPoint>> LinksAsChosen(List<(string Name, OriginalLine Origin)> names, List<Medium> media)
     {
         foreach (var (name, origin) in names.Where(each => !_choices.Nodes.Any(node => node.Name == each.Name)))
-            Mistake(origin, $"--nodes does not have {name}");
+            Mistake(origin, $"--nodes does not include {name}");
         if (_choices.Nodes[0].Links.Count < media.Count)
-            Decide(media[^1].Origin, $"--nodes has {Counted.Of(_choices.Nodes[0].Links.Count, "address")} for each node, and heartbeat used {string.Join(" and ", media.Select(static medium => medium.Interface))}; a cut of what is left makes both machines act. Further links follow with +");
+            Decide(media[^1].Origin, $"--nodes has {Counted.Of(_choices.Nodes[0].Links.Count, "address")} for each node, but heartbeat used {string.Join(" and ", media.Select(static medium => medium.Interface))}; if the remaining links fail, both nodes become active (split brain). Append additional links with +");
         return _choices.Nodes.ToDictionary(static node => node.Name, static node => node.Links.Select(IPEndPoint.Parse).ToList(), StringComparer.Ordinal);
     }
 
@@ -32,14 +32,14 @@ internal sealed partial class HeartbeatImport
             static each => each.Name, each => found.Select(link => link.GetValueOrDefault(each.Name)).OfType<IPAddress>().Select(static address => new IPEndPoint(address, ConfigInitCommand.DefaultPort)).ToList(), StringComparer.Ordinal);
     }
 
-    /// <summary>The addresses of the nodes in the network of a medium, as far as they are known: by what this machine has there, by ucast, and by the names.</summary>
+    /// <summary>Finds the nodes' addresses in a medium's network, where possible, from the local interfaces, the <c>ucast</c> lines and the resolved host names.</summary>
     private Dictionary<string, IPAddress> AddressesOn(Medium medium, List<(string Name, OriginalLine Origin)> names, IReadOnlyCollection<IPAddress> taken)
     {
         var found = new Dictionary<string, IPAddress>(StringComparer.Ordinal);
         var here = names.Find(each => IsSameHost(each.Name, _choices.Machine.HostName)).Name;
         var own = here is null ? null : OwnOn(medium, names.Where(each => each.Name != here).SelectMany(each => Known(each.Name)));
         if (own is { } mine)
-            found[here!] = mine.Address;   // own is null without it
+            found[here!] = mine.Address;   // "own" is non-null only if "here" is.
         foreach (var (name, _) in names.Where(each => !found.ContainsKey(each.Name)))
             if (Known(name).FirstOrDefault(medium.Peers.Contains) is { } named)
                 found[name] = named;
@@ -53,7 +53,7 @@ internal sealed partial class HeartbeatImport
         return found;
     }
 
-    /// <summary>This machine's address there, from which it reaches the others if there are several. What heartbeat serves now is not its own.</summary>
+    /// <summary>Finds the local address on a medium's interface, preferring one that reaches the other nodes. Virtual IPs currently held by heartbeat are excluded.</summary>
     private OwnAddress? OwnOn(Medium medium, IEnumerable<IPAddress> others)
     {
         List<IPAddress> known = [.. medium.Peers, .. others];
@@ -64,19 +64,19 @@ internal sealed partial class HeartbeatImport
     private HashSet<IPAddress> ServiceAddresses =>
         [.. (_host.Groups ?? []).SelectMany(static group => group.Arguments).SelectMany(static word => word.Split("::", 2)).Select(static word => ForeignAddress.Parse(word.Split('/')[0])).OfType<IPAddress>()];
 
-    // The words to type have what is known, so that only the gaps are left to fill.
+    // The suggested --nodes value includes the known addresses, so the operator only has to fill in the missing ones.
     private void AskForAddresses(List<(string Name, OriginalLine Origin)> names, List<Medium> media, List<Dictionary<string, IPAddress>> found)
     {
         if (media.Count > 1)
         {
             var gaps = media.Zip(found).Where(each => each.Second.Count < names.Count).Select(static each => each.First).ToList();
             var words = string.Join(',', names.Select(each => $"{each.Name}={string.Join('+', found.Select(link => link.GetValueOrDefault(each.Name)?.ToString() ?? "ADDRESS"))}"));
-            Mistake(gaps[0].Origin, $"each network is a link of its own, and not every node's address on {string.Join(" and ", gaps.Select(static medium => medium.Interface))} is known here; write it in place of ADDRESS: --nodes {words}");
+            Mistake(gaps[0].Origin, $"each network becomes a separate link, but some node addresses on {string.Join(" and ", gaps.Select(static medium => medium.Interface))} are unknown; replace ADDRESS in this option and add it: --nodes {words}");
             return;
         }
         foreach (var (name, origin) in names.Where(each => !found[0].ContainsKey(each.Name)))
             Mistake(origin, Known(name).FirstOrDefault() is { } elsewhere && media is [var medium]
-                ? $"{name} is {elsewhere} by its name, which is not its address in the network of {medium.Interface}; give its address there with --address {name}=ADDRESS"
-                : $"the address of {name} is neither in these files nor found by its name; give it with --address {name}=ADDRESS");
+                ? $"{name} resolves to {elsewhere}, which is not its address in the network of {medium.Interface}; specify that address with --address {name}=ADDRESS"
+                : $"the address of {name} is not in the imported files and its name does not resolve; specify it with --address {name}=ADDRESS");
     }
 }

@@ -4,12 +4,12 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <content>Nodes, and their addresses on each medium. heartbeat names the nodes and the interfaces, but hardly an address: the rest is looked up, or known to this machine.</content>
+/// <content>Imports the nodes and communication media. ha.cf lists node names and interfaces but few addresses, so the rest come from name resolution or the local interfaces.</content>
 internal sealed partial class HeartbeatImport
 {
-    /// <summary>A network over which the nodes hear each other.</summary>
-    /// <param name="Interface">By its name, which is the same on both machines.</param>
-    /// <param name="Peers">Addresses that ucast names on it.</param>
+    /// <summary>A heartbeat communication medium: a network over which the nodes exchange heartbeats.</summary>
+    /// <param name="Interface">The name of the network interface, which is the same on both nodes.</param>
+    /// <param name="Peers">The peer addresses given by <c>ucast</c> lines for the interface.</param>
     private sealed record Medium(string Interface, OriginalLine Origin, List<IPAddress> Peers);
 
     private List<ImportedNode> ReadNodes(IReadOnlyList<HeartbeatHost> others)
@@ -18,15 +18,15 @@ internal sealed partial class HeartbeatImport
         foreach (var line in _directives.Where(static line => line.Word == "node"))
             foreach (var name in line.Arguments)
                 if (!ConfigInitCommand.IsName(name))
-                    Mistake(line.Origin, $"{name} is not a name of 1 to 63 letters, digits, . _ -; write what uname -n says there, and # before a remark");
+                    Mistake(line.Origin, $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
                 else if (names.Count <= NodesMax && !names.Exists(known => IsSameHost(known.Name, name)))
                     names.Add((IsSameHost(name, _choices.Machine.HostName) ? _choices.Machine.HostName : name, line.Origin));
         if (names.Count == 0)
-            Mistake(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "no node is named; add a line for each machine with what uname -n says there, like: node n1");
+            Mistake(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
         if (names.Count > NodesMax)
             Mistake(names[NodesMax].Origin, $"there are more than {NodesMax} nodes");
         if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0 && !names.Exists(each => IsSameHost(each.Name, _choices.Machine.HostName)))
-            Mistake(names[0].Origin, $"this machine, {_choices.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the folder on another machine");
+            Mistake(names[0].Origin, $"this host, {_choices.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
 
         var media = ReadMedia(others);
         var links = _choices.Nodes.Count > 0 ? LinksAsChosen(names, media) : LinksOf(names, media);
@@ -65,10 +65,10 @@ internal sealed partial class HeartbeatImport
                     On(line.Arguments[0], line.Origin).Peers.AddRange(AddressesOf(line.Arguments[1]));
                     break;
                 case "ucast" or "ucast6" or "mcast" or "mcast6":
-                    Mistake(line.Origin, $"{line.Origin.Text}: interface and address are missing, as in: ucast eth0 10.0.0.2");
+                    Mistake(line.Origin, $"{line.Origin.Text}: the interface or address is missing; use for example: ucast eth0 10.0.0.2");
                     break;
                 case "serial":
-                    Decide(line.Origin, $"{line.Origin.Text}: there is no serial link, so a cut network makes both machines act; a second network is one more address in links of each node");
+                    Decide(line.Origin, $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
                     break;
             }
         foreach (var line in others.SelectMany(static host => host.Directives).Where(static line => line.Word is "ucast" or "ucast6" && line.Arguments.Count > 1))
@@ -78,7 +78,7 @@ internal sealed partial class HeartbeatImport
 
     private IEnumerable<IPAddress> AddressesOf(string text) => ForeignAddress.Parse(text) is { } address ? [address] : Known(text).Take(1);
 
-    /// <summary>What was found for a host name, without what means another machine on each machine.</summary>
+    /// <summary>Returns the resolved addresses of a host name, IPv4 first, excluding loopback addresses.</summary>
     private IEnumerable<IPAddress> Known(string name) =>
         _choices.Addresses.GetValueOrDefault(name, []).Where(static each => !IPAddress.IsLoopback(each)).OrderBy(static each => each.AddressFamily == AddressFamily.InterNetwork ? 0 : 1);
 }

@@ -3,8 +3,8 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>Turns the configuration of heartbeat into one of ours. Refuses what heartbeat refuses; each line without a counterpart gets a note.</summary>
-/// <remarks>Formats and defaults: those of heartbeat 3.0.6. A pure function of its inputs.</remarks>
+/// <summary>Translates a heartbeat configuration to a Membership configuration. Rejects what heartbeat itself rejects, and reports each line that has no equivalent.</summary>
+/// <remarks>Formats and defaults follow heartbeat 3.0.6. The translation is a pure function of its inputs.</remarks>
 internal sealed partial class HeartbeatImport
 {
     private const int NodesMax = 64;
@@ -17,7 +17,7 @@ internal sealed partial class HeartbeatImport
 
     private HeartbeatImport(HeartbeatHost host, ImportChoices choices, List<ImportNote> notes) => (_host, _choices, _notes) = (host, choices, notes);
 
-    /// <summary>The configuration, or null with at least one mistake among <paramref name="notes"/>.</summary>
+    /// <summary>Translates the heartbeat files of one or more nodes. Returns null if <paramref name="notes"/> contains an error.</summary>
     public static ImportedConfiguration? Run(IReadOnlyList<HeartbeatHost> hosts, ImportChoices choices, List<ImportNote> notes)
     {
         if (Placeholder.Find(hosts.SelectMany(static host => host.Directives.Concat(host.Groups ?? [])).Select(static line => line.Origin)) is { Count: > 0 } gaps)
@@ -29,7 +29,7 @@ internal sealed partial class HeartbeatImport
         return notes.Exists(static note => note.IsMistake) ? null : configuration;
     }
 
-    /// <summary>The names of the nodes, and of hosts in their place as the other end of a link.</summary>
+    /// <summary>Returns the host names that must be resolved: the node names, and the peers given by name in <c>ucast</c> lines.</summary>
     public static IReadOnlyList<string> HostNames(IReadOnlyList<HeartbeatHost> hosts) =>
     [
         .. hosts.SelectMany(static host => host.Directives).SelectMany(static line => line.Word switch
@@ -57,7 +57,7 @@ internal sealed partial class HeartbeatImport
         {
             Cluster = ReadCluster(),
             Source = _host.Folder,
-            OldKey = "heartbeat's authenticates only, and with weaker methods",
+            OldKey = "heartbeat's key only authenticates, and uses weaker algorithms",
             TokenMs = Math.Clamp((long)deadtime.TotalMilliseconds, ImportRules.TokenMinMs, ImportRules.TokenMaxMs),
             TimingOrigins = timing,
             Quorum = isPair ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", Milliseconds(start))] : [("mode", "majority")],
@@ -68,23 +68,23 @@ internal sealed partial class HeartbeatImport
         };
     }
 
-    // What nobody knows is refused, as by heartbeat; a slip is taken for what was meant.
+    // Rejects unknown directives, as heartbeat does. A directive with an obvious typo is corrected and reported.
     private void ReadWords()
     {
         foreach (var line in _host.Directives)
         {
             var meant = HeartbeatWords.Meant(line.Word);
             if (meant is null)
-                Mistake(line.Origin, $"{line.Word} is no directive of ha.cf; delete the line, or correct the word");
+                Mistake(line.Origin, $"{line.Word} is not an ha.cf directive; correct or delete the line");
             else if (meant != line.Word)
-                Note(line.Origin, $"{line.Word}: taken for {meant}; heartbeat itself refuses it");
+                Note(line.Origin, $"{line.Word}: interpreted as {meant}; heartbeat itself would reject this spelling");
             if (meant is not null)
                 _directives.Add(line with { Word = meant });
         }
         if (Last("autojoin") is { Arguments: ["any" or "other", ..] } autojoin && _host.Groups is not null && !IsManaged)
-            Mistake(autojoin.Origin, "autojoin and haresources exclude each other; delete the line, and name every node");
+            Mistake(autojoin.Origin, "autojoin cannot be used with haresources; delete the line and list every node");
         if (!_directives.Exists(static line => line.Word is "serial" or "bcast" or "udp" or "mcast" or "mcast6" or "ucast" or "ucast6"))
-            Mistake(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "there is no ucast, bcast, mcast or serial, so the nodes have no way to each other; add for example: bcast eth0");
+            Mistake(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "ha.cf has no ucast, bcast, mcast or serial line, so the nodes cannot communicate; add one, for example: bcast eth0");
     }
 
     private string ReadCluster()
@@ -95,39 +95,39 @@ internal sealed partial class HeartbeatImport
             return DefaultCluster;
         if (line.Arguments is [var said] && ConfigInitCommand.IsName(said))
             return said;
-        Note(line.Origin, $"{line.Origin.Text}: not a name of 1 to 63 letters, digits, . _ -; the cluster is called {DefaultCluster}, or as --cluster says");
+        Note(line.Origin, $"{line.Origin.Text}: not a valid name (1 to 63 letters, digits, . _ -); the cluster is named {DefaultCluster} unless you specify --cluster");
         return DefaultCluster;
     }
 
     private void NoteTheRest()
     {
         if (Last("udpport") is null)
-            Decide(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "links use UDP and TCP port 5405 instead of UDP port 694; open it in the firewall of both machines");
+            Decide(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "links use UDP and TCP port 5405 instead of UDP port 694; open the new port in the firewall on both nodes");
         foreach (var line in _directives)
             if (HeartbeatWords.ReasonOf(line.Word) is { } reason)
                 _notes.Add(ImportNote.At(line.Origin, HeartbeatWords.KindOf(line.Word), $"{line.Origin.Text}: {reason}"));
             else if (HeartbeatWords.IsSingle(line.Word) && Last(line.Word) is { } last && last.Origin != line.Origin)
-                Note(line.Origin, $"{line.Origin.Text}: not imported; line {last.Origin.Number} replaces it");
+                Note(line.Origin, $"{line.Origin.Text}: not imported; line {last.Origin.Number} overrides it");
     }
 
-    // Both machines must say the same. Only the way to the other one differs, and where each writes its log.
+    // Reports differences between two nodes' files, which must match except for the ucast peers and the logging directives.
     private void Compare(HeartbeatHost other)
     {
         static IEnumerable<string> Common(IReadOnlyList<HeartbeatLine> lines) => lines.Where(static line =>
             line.Word is not ("ucast" or "ucast6") && !line.Word.Contains("log", StringComparison.Ordinal))
-            .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");   // the text hides the values of a fence device
+            .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");   // Append the arguments, because the display text omits a fence device's values.
         void Tell(string file, IReadOnlyList<HeartbeatLine> here, IReadOnlyList<HeartbeatLine> there)
         {
             foreach (var line in there.Where(line => Common([line]).Except(Common(here)).Any()))
-                Decide(line.Origin, $"{line.Origin.Text}: the {file} of {_host.Folder} does not say so, and counts");
+                Decide(line.Origin, $"{line.Origin.Text}: ignored, because the {file} in {_host.Folder} takes precedence and does not have this line");
             foreach (var line in here.Where(line => Common([line]).Except(Common(there)).Any()))
-                Decide(line.Origin, $"{line.Origin.Text}: the {file} of {other.Folder} does not say so; this one counts");
+                Decide(line.Origin, $"{line.Origin.Text}: the {file} in {other.Folder} does not have this line, but this file takes precedence");
         }
         Tell(HeartbeatHost.Main, _host.Directives, other.Directives);
         Tell(HeartbeatHost.Resources, _host.Groups ?? [], other.Groups ?? []);
     }
 
-    // The last line counts, as in heartbeat.
+    // Returns the last line with this directive, which is the one that heartbeat applies.
     private HeartbeatLine? Last(string word) => _directives.FindLast(line => line.Word == word);
 
     private static bool IsTrue(HeartbeatLine? line) => line?.First?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";

@@ -2,49 +2,46 @@ using System.Globalization;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>How each script of haresources has to be called. The facts are those of heartbeat 3.0.6 and resource-agents 4.12.</summary>
+/// <summary>Describes how the scripts used in haresources must be invoked. Based on heartbeat 3.0.6 and resource-agents 4.12.</summary>
 internal static class HeartbeatScripts
 {
     private const string Folder = "/etc/ha.d/resource.d";
     private const int TimeoutMaxSeconds = 3600;
 
-    /// <summary>Added to the sleeps of Delay for its timeouts.</summary>
+    /// <summary>The margin added to the Delay script's sleep times to get its start and stop timeouts, in seconds.</summary>
     private const int DelayMarginSeconds = 60;
 
-    /// <summary>Scripts behind which data lie that two machines must not write at once.</summary>
+    /// <summary>The scripts that manage storage which two nodes must never write to at the same time.</summary>
     private static readonly string[] Disks =
         ["Filesystem", "drbddisk", "drbdupper", "drbdlinks", "LVM", "LVM2", "Raid1", "ServeRAID", "ICP", "LinuxSCSI", "datadisk"];
 
-    /// <summary>
-    /// Disk scripts whose status only reads the kernel's state. They stay monitored: the status finds a disk that is in use on a standby
-    /// node, and confirms each stop.
-    /// </summary>
+    /// <summary>The disk scripts whose status action only reads kernel state. They remain monitored, because the status check detects a disk in use on a standby node and confirms each stop.</summary>
     private static readonly string[] Monitored = ["Filesystem", "drbddisk", "drbdupper", "LVM"];
 
-    /// <summary>The scripts of the package heartbeat.</summary>
+    /// <summary>The scripts included in the heartbeat package.</summary>
     private static readonly string[] Shipped =
     [
         "apache", "AudibleAlarm", "db2", "Delay", "Filesystem", "ICP", "ids", "IPsrcaddr", "LinuxSCSI", "LVM", "MailTo", "OCF",
         "portblock", "Raid1", "SendArp", "ServeRAID", "WAS", "WinPopup", "Xinetd",
     ];
 
-    /// <summary>Whether a script, by name or path, gives a node access to a disk.</summary>
+    /// <summary>Returns whether a script, given by name or path, gives a node access to a disk.</summary>
     public static bool IsDisk(string script) => Disks.Contains(Path.GetFileName(script));
 
-    /// <summary>Whether the script's status is polled.</summary>
+    /// <summary>Returns whether the script's status action should be polled as a health check.</summary>
     public static bool IsMonitored(string script) => Monitored.Contains(NameInFolder(script));
 
-    /// <summary>What to do about a script that this machine does not have.</summary>
+    /// <summary>Returns advice for a script that is not installed on this host.</summary>
     public static string WhenMissing(string script) =>
-        Shipped.Contains(script) ? "a script of heartbeat, which this machine does not have; leave the package heartbeat installed on both"
+        Shipped.Contains(script) ? "this heartbeat script is not installed on this host; keep the heartbeat package installed on both nodes"
         : script is "drbddisk" or "drbdupper"
-            ? "a script of DRBD, which this machine does not have; leave the package drbd-utils installed on both"
-        : $"this machine has neither a script nor a unit of that name; where it is a unit write type: systemd, unit: {script}";
+            ? "this DRBD script is not installed on this host; keep the drbd-utils package installed on both nodes"
+        : $"this host has no script or systemd unit with that name; if it is a unit on the nodes, use type: systemd, unit: {script}";
 
-    /// <summary>The resource that calls a script.</summary>
+    /// <summary>Creates the resource that invokes a script.</summary>
     public static ImportedResource Resource(string name, string script, IReadOnlyList<string> arguments)
     {
-        // Its stop fails for good once its background loop has been killed, as all processes of a script are when a lease ends.
+        // AudibleAlarm becomes a hook, because its stop action always fails once its background loop has been killed. All of a script's processes are killed when the lease expires.
         if (NameInFolder(script) == "AudibleAlarm")
             return new ImportedResource(name, "hook").With(
                 ("started", List([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
@@ -54,7 +51,7 @@ internal static class HeartbeatScripts
             resource = resource.With(("arguments", List(arguments)));
         if (NameInFolder(script) == "Delay")
             resource = resource.With(
-                ("environment", "{ OCF_RESKEY_mondelay: \"0\" }"),   // or each status would sleep for 30 s
+                ("environment", "{ OCF_RESKEY_mondelay: \"0\" }"),   // Otherwise every status call would sleep for 30 s.
                 ("start_timeout", DelayTimeout(arguments.ElementAtOrDefault(0), 20)),
                 ("stop_timeout", DelayTimeout(arguments.ElementAtOrDefault(1), 30)));
         return (IsMonitored(script) ? resource : resource.With(("monitor", "false"))).With(("status", "text"));

@@ -1,9 +1,9 @@
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>The directives of ha.cf that the import knows, and why some have no counterpart.</summary>
+/// <summary>The ha.cf directives known to the importer, with explanations for those that have no equivalent.</summary>
 internal static class HeartbeatWords
 {
-    /// <summary>Directives from which something is made.</summary>
+    /// <summary>The directives that the importer translates.</summary>
     private static readonly string[] Translated =
     [
         "node", "keepalive", "deadtime", "initdead", "auto_failback", "nice_failback", "ucast", "ucast6", "bcast", "udp", "mcast", "mcast6", "serial",
@@ -12,40 +12,40 @@ internal static class HeartbeatWords
 
     private static readonly (string Words, string Reason)[] Untranslated =
     [
-        ("warntime", "a late node shows in the round trip times of mbr link list and in the metrics"),
-        ("deadping", "a probe counts once it has had the same answer twice"),
-        ("udpport", "links use UDP and TCP port 5405, so that both products can be there while you change over; open it in the firewall"),
-        ("baud", "there is no serial link"),
-        ("hbaping", "there is no fibre channel ping"),
-        ("watchdog", "a pair gains nothing from it before it has a witness; then write watchdog: { device: /dev/watchdog } for both nodes"),
-        ("failfast", "no program reboots the machine by its end; start it by systemd"),
-        ("apiauth", "who may do what is decided by api.roles"),
-        ("logfile debugfile logfacility use_logd conn_logd_time debug log_badpack syslogmsgfmt", "the log goes to the journal; see --log-format and --log-level of membershipd"),
-        ("coredumps coreroot", "the service manager decides about core dumps (LimitCORE=)"),
-        ("realtime rtprio", "the ring thread asks for nice value -15"),
+        ("warntime", "a slow node is visible in the round-trip times in mbr link list and in the metrics"),
+        ("deadping", "a probe result takes effect once the probe has returned it twice"),
+        ("udpport", "links use UDP and TCP port 5405, so that both products can coexist during the migration; open that port in the firewall"),
+        ("baud", "serial links are not supported"),
+        ("hbaping", "Fibre Channel ping is not supported"),
+        ("watchdog", "a two-node cluster benefits from a watchdog only with a witness; once you have one, add watchdog: { device: /dev/watchdog } to both nodes"),
+        ("failfast", "the host is no longer rebooted when this program exits; run the program under systemd"),
+        ("apiauth", "access is controlled by api.roles"),
+        ("logfile debugfile logfacility use_logd conn_logd_time debug log_badpack syslogmsgfmt", "membershipd logs to the journal; see its --log-format and --log-level options"),
+        ("coredumps coreroot", "core dumps are controlled by the service manager (LimitCORE=)"),
+        ("realtime rtprio", "the ring thread requests nice value -15"),
         ("compression compression_threshold traditional_compression", "messages are not compressed"),
-        ("env", "variables of a program are in environment: of its resource"),
-        ("quorum_server", "a witness does that: docs/operating/two-node.md"),
-        ("max_rexmit_delay", "derived from timing; there is nothing to tune"),
-        ("memreserve hopfudge msgfmt hbgenmethod uuidfrom use_apphbd rtenable", "concerns the old daemon only"),
-        ("crm_daemon_dir crmd_spawns_pengine record_config_changes record_pengine_inputs enable_config_writes", "belongs to the old resource manager"),
+        ("env", "set a program's variables in the environment: setting of its resource"),
+        ("quorum_server", "use a witness instead: docs/operating/two-node.md"),
+        ("max_rexmit_delay", "derived from the timing setting and not configurable"),
+        ("memreserve hopfudge msgfmt hbgenmethod uuidfrom use_apphbd rtenable", "applies only to the heartbeat daemon"),
+        ("crm_daemon_dir crmd_spawns_pengine record_config_changes record_pengine_inputs enable_config_writes", "applies only to the old cluster resource manager"),
     ];
 
     private static readonly Dictionary<string, string> Reasons =
         Untranslated.SelectMany(static each => each.Words.Split(' ').Select(word => (word, each.Reason))).ToDictionary(static each => each.word, static each => each.Reason, StringComparer.Ordinal);
 
-    /// <summary>Every directive that heartbeat takes.</summary>
+    /// <summary>All directives that heartbeat accepts.</summary>
     public static IEnumerable<string> All => Translated.Concat(Reasons.Keys);
 
-    /// <summary>One sentence for a directive of which nothing is made; null: something is.</summary>
+    /// <summary>Explains why a directive is not imported. Returns null for directives that are translated.</summary>
     public static string? ReasonOf(string word) => Reasons.GetValueOrDefault(word);
 
-    /// <summary>Whether only the last line with this directive counts.</summary>
+    /// <summary>Returns whether the directive has a single value, so that only its last occurrence applies.</summary>
     public static bool IsSingle(string word) =>
         word is "keepalive" or "deadtime" or "initdead" or "auto_failback" or "nice_failback" or "crm" or "pacemaker" or "autojoin"
             or "cluster";
 
-    /// <summary>What such a directive asks of the operator.</summary>
+    /// <summary>Returns the severity of the note for a directive that is not imported.</summary>
     public static NoteKind KindOf(string word) => word switch
     {
         "udpport" or "env" or "quorum_server" => NoteKind.Decision,
@@ -53,15 +53,15 @@ internal static class HeartbeatWords
         _ => NoteKind.Information,
     };
 
-    /// <summary>The directive that was meant; null: heartbeat has none like it.</summary>
-    /// <remarks>Heartbeat refuses a slip. Configurations copied from a web page have them, and what was meant is plain.</remarks>
+    /// <summary>Returns the known directive that a word stands for, allowing for one typo. Returns null if no directive is similar.</summary>
+    /// <remarks>Heartbeat rejects typos, but configurations copied from web pages often contain them and the intent is obvious.</remarks>
     public static string? Meant(string word)
     {
         var plain = word.ToLowerInvariant().Replace('-', '_').TrimEnd(';');
         return All.FirstOrDefault(known => known == plain) ?? (plain.Length < 5 ? null : All.FirstOrDefault(known => IsOneSlipFrom(plain, known)));
     }
 
-    /// <summary>One letter too many, missing or wrong, or two neighbours swapped.</summary>
+    /// <summary>Returns whether two words differ by one inserted, deleted or replaced letter, or by swapping two adjacent letters.</summary>
     private static bool IsOneSlipFrom(string word, string known)
     {
         var same = 0;

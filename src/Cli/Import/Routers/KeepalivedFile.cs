@@ -3,39 +3,39 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>A line of keepalived.conf: its words, and the lines in braces behind it.</summary>
+/// <summary>A statement in keepalived.conf: its words, and the nested lines in the braces that follow it.</summary>
 internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> words)
 {
-    /// <summary>Where it stands.</summary>
+    /// <summary>The statement's source location and display text.</summary>
     public OriginalLine Origin { get; } = origin;
 
-    /// <summary>At least one.</summary>
+    /// <summary>The statement's words. There is always at least one.</summary>
     public IReadOnlyList<string> Words { get; } = words;
 
-    /// <summary>What stands in its braces.</summary>
+    /// <summary>The lines nested in this statement's braces.</summary>
     public List<KeepalivedLine> Lines { get; } = [];
 
-    /// <summary>The first word.</summary>
+    /// <summary>The statement's keyword, which is its first word.</summary>
     public string Key => Words[0];
 
-    /// <summary>The second word; empty where there is none.</summary>
+    /// <summary>The statement's second word, or an empty string if it has none.</summary>
     public string Value => Words.Count > 1 ? Words[1] : "";
 
-    /// <summary>The import has made something of it. The lines in its braces count separately.</summary>
+    /// <summary>Whether the importer has used this line. Nested lines are tracked separately.</summary>
     public bool IsUsed { get; private set; }
 
-    /// <summary>A note covers it, with the lines in its braces.</summary>
+    /// <summary>Whether an import note already covers this line and its nested lines.</summary>
     public bool IsReported { get; set; }
 
-    /// <summary>Uses the last line in it with that word, which counts.</summary>
+    /// <summary>Finds the last nested line with the given keyword, which is the one that keepalived applies, and marks it as used.</summary>
     public KeepalivedLine? Last(string key) => Lines.FindLast(line => line.Key == key)?.Use();
 
-    /// <summary>Uses the lines in the braces of all its sections with one of these words.</summary>
+    /// <summary>Returns the entries of all nested sections that have one of the given keywords, and marks them as used.</summary>
     public List<KeepalivedLine> Entries(params string[] keys) =>
         [.. Lines.Where(line => keys.Contains(line.Key)).SelectMany(static section => section.Use().Lines)
             .Select(static line => line.Use())];
 
-    /// <summary>Marks it as used.</summary>
+    /// <summary>Marks this line as used by the importer and returns it.</summary>
     public KeepalivedLine Use()
     {
         IsUsed = true;
@@ -43,21 +43,21 @@ internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> 
     }
 }
 
-/// <summary>Reads the line format of keepalived.conf(5). Takes any text.</summary>
+/// <summary>Parses the line-based format of keepalived.conf(5). Malformed input produces import notes rather than exceptions.</summary>
 internal static partial class KeepalivedFile
 {
     private const int DepthMax = 16;
 
-    /// <summary>It has a section that only keepalived knows.</summary>
+    /// <summary>Returns whether the text contains a section that is specific to keepalived.</summary>
     public static bool Is(string text) => AnySection().IsMatch(text);
 
-    /// <summary>The lines of a file that say something, without their comments.</summary>
+    /// <summary>Returns the non-empty lines of a file, with comments removed.</summary>
     public static IReadOnlyList<OriginalLine> Lines(string file, byte[] bytes) =>
     [
         .. ForeignText.Decode(bytes).Split('\n').Select((text, index) => new OriginalLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
     ];
 
-    /// <summary>The lines outside of all braces. What cannot be read goes to <paramref name="notes"/>.</summary>
+    /// <summary>Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.</summary>
     public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<OriginalLine> lines, List<ImportNote> notes)
     {
         if (Placeholder.Find(lines) is { Count: > 0 } gaps)
@@ -74,12 +74,12 @@ internal static partial class KeepalivedFile
             if (Definition().Match(line.Text) is { Success: true } definition)
                 values[definition.Groups[1].Value] = Filled(line.Text[definition.Length..]);
             else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{Shown([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: a line for certain machines only; delete those of the others, and the words that begin with @"));
+                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{Shown([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
             else
                 Read(line, Filled(line.Text), open, notes);
         }
         if (open.Count > 1)
-            notes.Add(ImportNote.At(open.Peek().Origin, NoteKind.Mistake, $"{open.Peek().Origin.Text}: its brace is never closed"));
+            notes.Add(ImportNote.At(open.Peek().Origin, NoteKind.Mistake, $"{open.Peek().Origin.Text}: the opening brace is never closed"));
         return root.Lines;
     }
 
@@ -97,18 +97,18 @@ internal static partial class KeepalivedFile
                 open.Peek().Lines.Add(new KeepalivedLine(line with { Text = Shown(words) }, [.. words]));
             words.Clear();
             if (word == "{" && open.Count <= DepthMax && open.Peek().Lines.Count > 0)
-                open.Push(open.Peek().Lines[^1]);   // the brace may stand on a line of its own
+                open.Push(open.Peek().Lines[^1]);   // The opening brace may be on its own line.
             else if (word == "}" && open.Count > 1)
                 open.Pop();
             else if (word is "{" or "}")
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, word == "}" ? "closes a brace, but none is open" : "opens a brace that belongs to nothing"));
+                notes.Add(ImportNote.At(line, NoteKind.Mistake, word == "}" ? "the closing brace has no matching opening brace" : "the opening brace does not belong to any statement"));
         }
     }
 
     [GeneratedRegex(@"^\s*(vrrp_instance|vrrp_sync_group|vrrp_script|virtual_server|global_defs)\b", RegexOptions.Multiline)]
     private static partial Regex AnySection();
 
-    // $VIP=10.0.0.100 says what $VIP and ${VIP} stand for from there on.
+    // A line such as $VIP=10.0.0.100 defines the value of $VIP and ${VIP} for all following lines.
     [GeneratedRegex(@"^\$([A-Za-z_]\w*)=")]
     private static partial Regex Definition();
 
@@ -118,7 +118,7 @@ internal static partial class KeepalivedFile
     private static string Shown(List<string> words) =>
         string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);
 
-    // Quotes of either kind keep blanks, and the signs of a comment.
+    // Returns the quote character that is open after this character. Both single and double quotes protect whitespace and comment characters.
     private static char QuoteAfter(char quote, char letter) => quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
 
     private static string WithoutComment(string line)

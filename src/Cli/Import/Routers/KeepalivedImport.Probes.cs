@@ -1,6 +1,6 @@
 namespace Membership.Cli.Import.Routers;
 
-/// <content>What speaks for a machine: scripts, other interfaces, processes.</content>
+/// <content>Translates keepalived's tracked scripts, interfaces and processes to probes (health checks that rank the nodes).</content>
 internal sealed partial class KeepalivedImport
 {
     private const double ProbeSecondsMax = 5;
@@ -8,16 +8,16 @@ internal sealed partial class KeepalivedImport
 
     private static readonly string[] PaceOfScripts = ["rise", "fall", "weight", "init_fail", "user"];
 
-    // How often it ran is nobody's concern as long as the answers count.
+    // Reports vrrp_script options that probes do not support. The check interval is not reported here, because only the results matter.
     private void NoteOfScript(KeepalivedLine section)
     {
         var left = section.Lines.Where(static line => PaceOfScripts.Contains(line.Key)).Select(static line => line.Use().Origin.Text)
             .ToList();
         if (left.Count > 0)
-            Tell(NoteKind.Difference, section.Origin, $"{section.Key} {section.Value}: {string.Join(", ", left)}: every probe runs as root every 2 s and counts as much as each other one; a difference moves something when it has stood for 5 s");
+            Tell(NoteKind.Difference, section.Origin, $"{section.Key} {section.Value}: {string.Join(", ", left)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
     }
 
-    // An address leaves its own interface by itself when that has no carrier.
+    // The virtual IP's own interface needs no probe, because the address fails over automatically when that interface loses carrier.
     private IEnumerable<string> Probes(KeepalivedLine section, IEnumerable<ServiceAddress> addresses)
     {
         List<KeepalivedLine> Tracked(string word)
@@ -25,7 +25,7 @@ internal sealed partial class KeepalivedImport
             var lines = section.Entries(word);
             foreach (var line in lines.Where(static line => line.Words.Count > 1 && !line.Words.Contains(Reverse)))
                 Tell(NoteKind.Difference, line.Origin,
-                    $"{line.Origin.Text}: only the name is imported; every probe counts as much as each other one");
+                    $"{line.Origin.Text}: only the name is imported; all probes have equal weight");
             return lines;
         }
 
@@ -43,17 +43,17 @@ internal sealed partial class KeepalivedImport
         var section = Section("vrrp_script", tracked);
         if (section?.Last("script") is not { } script)
         {
-            Tell(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: there is no vrrp_script of that name with a script, so nothing speaks for a machine");
+            Tell(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_script with that name defines a script");
             return null;
         }
         if (section.Last("timeout") is { } limit && Number(limit, 0) > ProbeSecondsMax)
-            Tell(NoteKind.Difference, limit.Origin, $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and has {ProbeSecondsMax} s; if it needs longer let another program write its answer into a file, and look at that");
+            Tell(NoteKind.Difference, limit.Origin, $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
         if (new[] { section.Last("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true) is { } turned)
         {
-            Tell(NoteKind.Decision, turned.Origin, $"{tracked.Key}, {turned.Origin.Text}: its success speaks against a machine, that of a probe for it, so it is left out; write a script that ends the other way round and name it in probes: of the resource");
+            Tell(NoteKind.Decision, turned.Origin, $"{tracked.Key}, {turned.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
             return null;
         }
-        return Program(script, "probes: of the resource") is { } words ? string.Join(' ', words) : null;
+        return Program(script, "the resource's probes:") is { } words ? string.Join(' ', words) : null;
     }
 
     private string? ProbeOfInterface(KeepalivedLine tracked)
@@ -76,7 +76,7 @@ internal sealed partial class KeepalivedImport
         }
         if (Section("vrrp_track_process", tracked)?.Last("process") is { Words: [_, var program, ..] } && !program.Contains(' ', StringComparison.Ordinal))
             return $"{PathOf("pidof")} {Path.GetFileName(program)}";
-        Tell(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: there is no vrrp_track_process of that name with a process, so nothing speaks for a machine");
+        Tell(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_track_process with that name defines a process");
         return null;
     }
 

@@ -3,7 +3,7 @@ using System.Net;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>Finds the virtual routers in a keepalived.conf. Every other line gets a note.</summary>
+/// <summary>Extracts the virtual routers from a keepalived.conf and reports every line that it does not use.</summary>
 internal sealed partial class KeepalivedImport
 {
     private const string LivePath = "/etc/keepalived/keepalived.conf";
@@ -18,11 +18,11 @@ internal sealed partial class KeepalivedImport
 
     private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, ThisMachine machine, List<ImportNote> notes) => (_lines, _machine, _notes) = (lines, machine, notes);
 
-    /// <summary>What one machine's file says.</summary>
+    /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
     public static RouterMachine Run(string file, IReadOnlyList<KeepalivedLine> lines, ThisMachine machine, List<ImportNote> notes) =>
         new(file, new KeepalivedImport(lines, machine, notes).Read()) { Names = Names(file, lines, machine) };
 
-    // The file that keepalived reads is that of this machine, and many name the machine.
+    // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the host name.
     private static string[] Names(string file, IReadOnlyList<KeepalivedLine> lines, ThisMachine machine) =>
         [.. new[] { Path.GetFullPath(file) == LivePath ? machine.HostName : null, lines.FirstOrDefault(static line => line.Key == "global_defs")?.Last("router_id")?.Value }.OfType<string>()];
 
@@ -39,10 +39,10 @@ internal sealed partial class KeepalivedImport
         return [.. routers.Where(IsSomething)];
     }
 
-    // Without an address an instance still tells its scripts which machine is the one.
+    // An instance without an address is still imported if it has notify scripts, which learn from it which node is the master.
     private static bool IsSomething(VirtualRouter router) => router.Addresses.Count > 0 || router.Hooks.Count > 0;
 
-    // A group moves as one: the first leads, each other one stays with the one before it, and what speaks for a machine speaks for all of them.
+    // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all members.
     private void Join(KeepalivedLine group, List<VirtualRouter> routers)
     {
         var names = (group.Last("group") ?? group).Lines
@@ -53,7 +53,7 @@ internal sealed partial class KeepalivedImport
         var all = names.Select(name => routers.Find(router => router.Name == name && _grouped.Add(name))).OfType<VirtualRouter>().ToList();
         if (names.Except(all.Select(static router => router.Name)).ToList() is [_, ..] others)
             Tell(NoteKind.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
-                + $"because it is no vrrp_instance or is in an earlier group: {string.Join(", ", others)}");
+                + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", others)}");
         if (all.Count == 0)
             return;
         var members = all.Exists(IsSomething) ? all.FindAll(IsSomething) : all[..1];
@@ -86,7 +86,7 @@ internal sealed partial class KeepalivedImport
             Rank = priority,
             RankText = string.Create(CultureInfo.InvariantCulture, $"priority {priority}"),
             IsFirst = isMaster,
-            // Beside state MASTER, and for the owner of the address, keepalived takes neither of the two.
+            // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
             Preempts = isMaster || instance.Lines.FindLast(static line => line.Key is "nopreempt" or "preempt")?.Use().Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : Number(instance.Last("preempt_delay"), 0)),
             Silence = TimeSpan.FromSeconds((3 * interval) + ((SkewOfPriority - Math.Clamp(priority, 1, 254)) / SkewOfPriority * Math.Min(interval, 1))),
@@ -97,7 +97,7 @@ internal sealed partial class KeepalivedImport
         };
     }
 
-    // Exactly MASTER. Who says nothing is what his priority says, and the other way round.
+    // The state must be exactly MASTER. A missing state is derived from the priority, and a missing priority from the state.
     private static bool IsMaster(KeepalivedLine instance) =>
         instance.Last("state") is { } state ? state.Value == "MASTER" : instance.Last("priority")?.Value == OwnerPriority.ToString(CultureInfo.InvariantCulture);
 
@@ -107,52 +107,52 @@ internal sealed partial class KeepalivedImport
             return instance.Last("state")?.Value == "MASTER" ? OwnerPriority : UsualPriority;
         if (byte.TryParse(line.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var priority) && priority > 0)
             return priority;
-        Tell(NoteKind.Difference, line.Origin, $"{line.Origin.Text}: that is no number from 1 to {OwnerPriority}, so that keepalived takes {UsualPriority}, and so does the import");
+        Tell(NoteKind.Difference, line.Origin, $"{line.Origin.Text}: not a number from 1 to {OwnerPriority}, so priority {UsualPriority} is used, as in keepalived");
         return UsualPriority;
     }
 
-    private static IPAddress? Parse(string? text) => text is null ? null : ForeignAddress.Parse(text.Split('/')[0]);   // some have the length of their network behind them
+    private static IPAddress? Parse(string? text) => text is null ? null : ForeignAddress.Parse(text.Split('/')[0]);   // Some files append a prefix length.
 
     private List<ServiceAddress> Addresses(KeepalivedLine instance)
     {
         var lines = instance.Entries("virtual_ipaddress", "virtual_ipaddress_excluded");
-        // VRRP for IPv6 asks for such an address, and mostly it serves nobody.
+        // VRRP for IPv6 requires a link-local address, but clients rarely use it.
         var local = lines.FindAll(static line => Parse(line.Key) is { IsIPv6LinkLocal: true });
         if (local.Count < lines.Count)
             foreach (var line in local)
             {
                 lines.Remove(line);
-                Tell(NoteKind.Decision, line.Origin, $"{line.Key}: a link-local address does not move; clients that have it as their gateway need one of the others");
+                Tell(NoteKind.Decision, line.Origin, $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
             }
         var card = CardOf(instance);
-        return [.. lines.Select(line => Address(line, card)).OfType<ServiceAddress>().DistinctBy(static address => address.Plain)];   // one may stand there again for a label
+        return [.. lines.Select(line => Address(line, card)).OfType<ServiceAddress>().DistinctBy(static address => address.Plain)];   // An address may be listed again with a label.
     }
 
     private string? CardOf(KeepalivedLine instance) =>
         (instance.Last("interface") ?? _lines.Where(static line => line.Key == "global_defs").Select(static line => line.Last("default_interface")).LastOrDefault(static line => line is not null))?.Value;
 
-    // address/length brd address dev interface label name. Without a length it is alone in its network.
+    // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or /128).
     private ServiceAddress? Address(KeepalivedLine line, string? card)
     {
         var parts = line.Key.Split('/');
-        var (length, why) = ((byte)0, $"{line.Key} is no address; write for example 10.0.0.100/24");
+        var (length, why) = ((byte)0, $"{line.Key} is not an IP address; use an address such as 10.0.0.100/24");
         var isWritten = parts.Length == 1 || (parts.Length == 2 && byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out length) && length > 0);
         var whole = ForeignAddress.Parse(parts[0])?.GetAddressBytes().Length * 8 ?? 0;
         var address = isWritten ? ImportRules.ServiceAddress(parts[0], length == 0 ? whole : length, out why) : null;
         var device = line.Words.SkipWhile(static word => word != "dev").Skip(1).FirstOrDefault() ?? card;
         if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
-            Tell(NoteKind.Difference, line.Origin, $"{parts[0]}: has no label {label} any more: ip address shows it, ifconfig {label} does not");
+            Tell(NoteKind.Difference, line.Origin, $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
         var options = line.Words.Where((word, index) => index > 0 && word is not ("dev" or "label")
             && line.Words[index - 1] is not ("dev" or "label")).ToList();
         if (options.Count > 0)
             Tell(NoteKind.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
         if (address is not null && (device is null || ImportRules.IsInterface(device)))
             return new ServiceAddress(address, device, line.Origin);
-        Mistake(line.Origin, address is null ? why : $"{device} is not the name of a network interface");
+        Mistake(line.Origin, address is null ? why : $"{device} is not a valid network interface name");
         return null;
     }
 
-    // Digits at the beginning, as keepalived reads it: what is behind them is a remark without its sign.
+    // Parses only the leading digits, as keepalived does. Any trailing text is treated as a comment that lacks its comment character.
     private double Number(KeepalivedLine? line, double fallback)
     {
         if (line is null)
@@ -160,7 +160,7 @@ internal sealed partial class KeepalivedImport
         var digits = string.Concat(line.Value.TakeWhile(static letter => char.IsAsciiDigit(letter) || letter == '.'));
         if (double.TryParse(digits, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
             return number;
-        Mistake(line.Origin, $"{line.Origin.Text}: behind {line.Key} stands no number");
+        Mistake(line.Origin, $"{line.Origin.Text}: {line.Key} must be followed by a number");
         return fallback;
     }
 

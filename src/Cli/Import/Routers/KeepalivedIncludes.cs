@@ -1,15 +1,15 @@
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>A keepalived.conf with the files that it includes, each where it is named.</summary>
-/// <param name="read">Gives the bytes of a file.</param>
-/// <param name="notes">Takes what is missing.</param>
+/// <summary>Reads a keepalived.conf and expands its <c>include</c> directives in place.</summary>
+/// <param name="read">Reads the content of a file.</param>
+/// <param name="notes">Receives the notes about missing files and too many includes.</param>
 internal sealed class KeepalivedIncludes(Func<string, Task<byte[]>> read, List<ImportNote> notes)
 {
     private const int FilesMax = 500;
 
     private int _files;
 
-    /// <summary>All lines in the order in which keepalived reads them.</summary>
+    /// <summary>Returns all lines, including those of included files, in the order in which keepalived reads them.</summary>
     public async Task<IReadOnlyList<OriginalLine>> ReadAsync(string file, byte[] bytes)
     {
         var lines = new List<OriginalLine>();
@@ -22,17 +22,17 @@ internal sealed class KeepalivedIncludes(Func<string, Task<byte[]>> read, List<I
         return lines;
     }
 
-    // Names may have wildcards in their last part; then there may be none. A file that includes itself ends at the limit.
+    // The last path component may contain wildcards, in which case no match is not an error. The file limit stops recursive includes.
     private string[] Find(OriginalLine line, string path)
     {
         var (folder, name) = (Path.GetDirectoryName(path) is { Length: > 0 } above ? above : ".", Path.GetFileName(path));
         string[] found = name.Length > 0 && Directory.Exists(folder) ? [.. Directory.EnumerateFiles(folder, name).Order(StringComparer.Ordinal)] : [];
         _files += found.Length;
         if (found.Length == 0)
-            notes.Add(ImportNote.At(line, name.Contains('*', StringComparison.Ordinal) ? NoteKind.Information : NoteKind.Mistake, $"{line.Text}: there is no such file here; copy it too, or delete the line"));
+            notes.Add(ImportNote.At(line, name.Contains('*', StringComparison.Ordinal) ? NoteKind.Information : NoteKind.Mistake, $"{line.Text}: file not found; copy the included file too, or delete the line"));
         if (_files <= FilesMax)
             return found;
-        notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{line.Text}: more than {FilesMax} files are included; does one include itself?"));
+        notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{line.Text}: more than {FilesMax} files are included; check for a file that includes itself"));
         return [];
     }
 }

@@ -2,13 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>Finds scripts that end keepalived to give the address away, start it again, or ask whether it runs.</summary>
+/// <summary>Finds scripts that control or query the keepalived process: stopping it to force a failover, restarting it, or checking whether it is running.</summary>
 internal static partial class KeepalivedQuestion
 {
-    /// <summary>The command, or the first line of its script, that has to do with the program keepalived; null: there is none.</summary>
-    /// <param name="command">As it stands in the configuration.</param>
-    /// <param name="program">Its first word as a path.</param>
-    /// <param name="machine">May have the script.</param>
+    /// <summary>Returns the command, or the first line of its script, that refers to the keepalived process. Returns null if there is none.</summary>
+    /// <param name="command">The command as written in keepalived.conf.</param>
+    /// <param name="program">The path of the program that the command runs.</param>
+    /// <param name="machine">The local host, from which the script is read if it exists there.</param>
     public static string? In(string command, string program, ThisMachine machine)
     {
         if (Asks(command))
@@ -25,7 +25,7 @@ internal static partial class KeepalivedQuestion
     [GeneratedRegex(@"\b(systemctl|service|rc-service|invoke-rc\.d|kill|killall|pkill|pgrep|pidof|ps)\b|/(init|rc)\.d/")]
     private static partial Regex Verb();
 
-    // Not the files in a folder of that name.
+    // Matches the keepalived process, init script or PID file, but not other files in a directory named keepalived.
     [GeneratedRegex(@"(?<![\w/.-])keepalived(?![\w/])|/(init|rc)\.d/keepalived\b|keepalived\.pid\b")]
     private static partial Regex Name();
 }

@@ -3,16 +3,16 @@ using System.Net;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>Virtual routers of VRRP and CARP as a configuration of ours. They name each other by numbers and addresses only, so the operator names the nodes.</summary>
-/// <param name="Name">The files that were read.</param>
-/// <param name="OldKey">Why the old password does not go on, as a sentence.</param>
-/// <param name="Machines">What each machine's files say; the first one decides where they differ.</param>
+/// <summary>Translates VRRP (keepalived) and CARP (ucarp) virtual routers to a Membership configuration. Those protocols identify peers only by number and address, so the operator must name the nodes with <c>--nodes</c>.</summary>
+/// <param name="Name">A display name for the imported files.</param>
+/// <param name="OldKey">A clause that explains why the old password is not reused.</param>
+/// <param name="Machines">The virtual routers in each node's files. If the files differ, the first node's take precedence.</param>
 internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnlyList<RouterMachine> Machines) : IForeignConfiguration
 {
     private static readonly string[] PairRemarks =
     [
-        "Two machines without a third cannot tell a dead partner from a cut cable. split: serve-both does what VRRP and CARP do: while they do not see each",
-        "other BOTH have the addresses, and when they do, the first in prefer goes on alone. A witness on any third machine ends that: docs/operating/two-node.md.",
+        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: during a partition BOTH nodes",
+        "hold the virtual IPs (split brain), and afterwards only the first node in prefer keeps them. A witness on a third host prevents this: docs/operating/two-node.md.",
     ];
 
     public IReadOnlyList<string> HostNames => [];
@@ -21,11 +21,11 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
     {
         var routers = Machines[0].Routers;
         if (routers.Count > 0 && choices.Nodes.Count == 0)
-            Mistake(notes, routers[0].Origin, $"the machines have no names here; name them with --nodes {Proposal(choices.Machine)}");
+            Mistake(notes, routers[0].Origin, $"the imported files do not name the nodes; specify them with --nodes {Proposal(choices.Machine)}");
         if (routers.Count == 0 && !notes.Exists(static note => note.IsMistake))
-            Mistake(notes, new OriginalLine(Machines[0].File, 0, ""), "there is no address that moves between machines (virtual_ipaddress of a vrrp_instance, or --addr of ucarp), so there is nothing to import. Where a script starts ucarp, type the line that ps -C ucarp -o args= shows, behind mbr config import --");
+            Mistake(notes, new OriginalLine(Machines[0].File, 0, ""), "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         if (routers.Sum(static router => router.Addresses.Count + router.Hooks.Count) > ImportRules.ResourcesMax)
-            Mistake(notes, routers[^1].Origin, $"there are more than {ImportRules.ResourcesMax} addresses and hooks");
+            Mistake(notes, routers[^1].Origin, $"there are more than {ImportRules.ResourcesMax} virtual IPs and hooks");
         if (notes.Exists(static note => note.IsMistake))
             return null;
 
@@ -41,10 +41,10 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
         SayOnce(notes);
         RefuseAddresses(routers, nodes, notes);
         Compare(notes);
-        notes.Add(ImportNote.At(routers[0].Origin, NoteKind.Decision, $"the machines talk over UDP and TCP port {nodes[0].Links[0].Port} from now on; open it in a firewall that lets only VRRP or CARP through"));
+        notes.Add(ImportNote.At(routers[0].Origin, NoteKind.Decision, $"the nodes now communicate over UDP and TCP port {nodes[0].Links[0].Port}; open this port if your firewall allows only VRRP or CARP"));
         if (isPair)
-            notes.Add(Note(routers[0].Origin, "while the two machines do not see each other, both have the addresses, as before (split: serve-both); a witness ends that: docs/operating/two-node.md"));
-        notes.Add(Note(routers[0].Origin, string.Create(CultureInfo.InvariantCulture, $"a lost machine is replaced after {silence.TotalSeconds:0.##} s, as before; with timing: lan after 1.1 s, with fast after 0.3 s")));
+            notes.Add(Note(routers[0].Origin, "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); a witness prevents this: docs/operating/two-node.md"));
+        notes.Add(Note(routers[0].Origin, string.Create(CultureInfo.InvariantCulture, $"failover starts {silence.TotalSeconds:0.##} s after a node fails, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s")));
         return notes.Exists(static note => note.IsMistake) ? null : new ImportedConfiguration
         {
             Cluster = choices.Cluster ?? "cluster",
@@ -58,7 +58,7 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
         };
     }
 
-    /// <summary>The option as it could be typed: what is known is filled in.</summary>
+    /// <summary>Suggests a value for <c>--nodes</c>, with known names and addresses filled in and placeholders for the rest.</summary>
     private string Proposal(ThisMachine machine)
     {
         var routers = Machines.SelectMany(static each => each.Routers).ToList();
@@ -67,17 +67,17 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
         return string.Join(',', addresses.Select((address, index) => $"{(address is not null && machine.Addresses.Any(own => own.Address.Equals(address)) ? machine.HostName : $"NAME{index + 1}")}={address?.ToString() ?? "ADDRESS"}"));
     }
 
-    /// <summary>One line names the interface for all machines. Where they differ each takes the one whose network has the address.</summary>
+    /// <summary>Clears a virtual IP's interface if the nodes' files disagree on it. The configuration has one interface name for all nodes; without it, each node uses the interface whose network contains the address.</summary>
     private ServiceAddress OnEveryMachine(ServiceAddress address, VirtualRouter router, List<ImportNote> notes)
     {
         var cards = Machines.Select(machine => machine.Same(router)?.Addresses.FirstOrDefault(each => each.Plain == address.Plain)?.Interface).OfType<string>().Distinct().ToList();
         if (cards.Count < 2)
             return address;
-        notes.Add(ImportNote.At(address.Origin, NoteKind.Difference, $"{address.Plain}: is on {string.Join(" and ", cards)} of different machines; each takes the interface whose network has the address"));
+        notes.Add(ImportNote.At(address.Origin, NoteKind.Difference, $"{address.Plain}: the nodes use different interfaces ({string.Join(" and ", cards)}); each node will use the interface whose network contains the address"));
         return address with { Interface = null };
     }
 
-    /// <summary>Adds its resources, each with the one before, and gives the name of the last one.</summary>
+    /// <summary>Adds a router's virtual IPs and hooks as resources, each colocated with the previous one, and returns the name of the last.</summary>
     private static string Add(VirtualRouter router, string? before, RouterPreference preference, bool isPair, List<ImportedResource> resources)
     {
         var first = before is null;
@@ -90,7 +90,7 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
             if (first)
                 resource = (resource with { Origins = router.Origin == origin ? [origin] : [router.Origin, origin] }).With(Policy(router, preference));
             else
-                resource = resource.With(("with", ImportedConfiguration.Quote(before!))); // not the first
+                resource = resource.With(("with", ImportedConfiguration.Quote(before!))); // Every resource except the first has a predecessor.
             resources.Add(isPair ? resource.With(("split", "serve-both")) : resource);
             (before, first) = (unique, false);
         }
@@ -98,7 +98,7 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
             Next(NameOf(router.Name), "ip", address.Origin, [("address", ImportedConfiguration.Quote(address.Text)), .. address.Interface is { } card ? [("interface", ImportedConfiguration.Quote(card))] : Array.Empty<(string, string)>()]);
         foreach (var hook in router.Hooks)
             Next(NameOf(router.Name) + "-notify", "hook", hook.Origin, [.. Command("started", hook.Started), .. Command("stopped", hook.Stopped)]);
-        return before!; // a router has an address or a hook
+        return before!; // Every router has at least one address or hook.
     }
 
     private static (string Key, string Value)[] Policy(VirtualRouter router, RouterPreference preference)
@@ -122,20 +122,20 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
         foreach (var address in routers.SelectMany(static router => router.Addresses))
         {
             if (nodes.Find(node => node.Links.Any(link => link.Address.ToString() == address.Plain)) is { } owner)
-                Mistake(notes, address.Origin, $"{address.Plain} is the address of {owner.Name} itself; a service address belongs to no machine");
+                Mistake(notes, address.Origin, $"{address.Plain} is the address of {owner.Name} itself; a virtual IP must not belong to any node");
             else if (!seen.TryAdd(address.Plain, address.Origin))
-                Mistake(notes, address.Origin, $"{address.Plain} stands in line {seen[address.Plain].Number} already; delete one of them");
+                Mistake(notes, address.Origin, $"{address.Plain} is already used in line {seen[address.Plain].Number}; delete one of them");
         }
     }
 
-    // Files of two machines have most lines in common.
+    // Removes notes that repeat a note from another file, because the nodes' files have most lines in common.
     private static void SayOnce(List<ImportNote> notes)
     {
         var said = new Dictionary<string, string>(StringComparer.Ordinal);
         notes.RemoveAll(note => !note.IsMistake && !said.TryAdd(note.Text, note.File) && said[note.Text] != note.File);
     }
 
-    // The first file decides. What another machine has beyond it must not get lost in silence.
+    // The first file takes precedence. Report anything that only another node's file contains, so that it is not dropped silently.
     private void Compare(List<ImportNote> notes)
     {
         static IEnumerable<(string Text, OriginalLine Origin)> Sayings(VirtualRouter router) =>
@@ -147,9 +147,9 @@ internal sealed record RouterConfiguration(string Name, string OldKey, IReadOnly
         foreach (var router in Machines.Skip(1).SelectMany(static machine => machine.Routers))
             if (Machines[0].Same(router) is { } same)
                 notes.AddRange(Sayings(router).ExceptBy(Sayings(same).Select(static saying => saying.Text), static saying => saying.Text)
-                    .Select(saying => ImportNote.At(saying.Origin, NoteKind.Decision, $"{saying.Text}: {Machines[0].File} does not say so, and counts")));
+                    .Select(saying => ImportNote.At(saying.Origin, NoteKind.Decision, $"{saying.Text}: ignored, because {Machines[0].File} takes precedence and does not contain it")));
             else
-                notes.Add(ImportNote.At(router.Origin, NoteKind.Decision, $"{router.Origin.Text}: {Machines[0].File} has none with that number and address, and counts"));
+                notes.Add(ImportNote.At(router.Origin, NoteKind.Decision, $"{router.Origin.Text}: ignored, because {Machines[0].File} takes precedence and has no virtual router with that id and address"));
     }
 
     private static ImportNote Note(OriginalLine at, string text) => ImportNote.At(at, NoteKind.Information, text);

@@ -3,30 +3,30 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>One ucarp with its options, by their long names.</summary>
-/// <param name="Origin">Where it stands; without the password.</param>
+/// <summary>The options of one ucarp instance, keyed by their long names.</summary>
+/// <param name="Origin">The source line of the instance, with the password omitted.</param>
 internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<string, string> Options)
 {
-    /// <summary>Words that ucarp does not know, or does not read.</summary>
+    /// <summary>The arguments that ucarp does not recognize or ignores.</summary>
     public IReadOnlyList<string> Strays { get; init; } = [];
 
-    /// <summary>Variables of its settings file that the import does not know.</summary>
+    /// <summary>The variables in the instance's settings file that the importer does not recognize.</summary>
     public IReadOnlyList<string> UnknownVariables { get; init; } = [];
 
-    /// <summary>Addresses of other stanzas of the same /etc/network/interfaces, by their interface: there lies the one that <c>ifup eth0:ucarp</c> sets.</summary>
+    /// <summary>The address of each stanza in the same /etc/network/interfaces, keyed by interface name. Used to find the address that <c>ifup eth0:ucarp</c> sets.</summary>
     public IReadOnlyDictionary<string, string> Stanzas { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The value of an option; null: it is not there.</summary>
+    /// <summary>Returns the value of an option, or null if it is absent or empty.</summary>
     public string? this[string option] => Options.GetValueOrDefault(option) is { Length: > 0 } value ? value : null;
 }
 
-/// <summary>Finds ucarp where people write it down: a command line, its <c>vip-001.conf</c>, a stanza in /etc/network/interfaces. Takes any text.</summary>
+/// <summary>Parses ucarp settings from a command line, a <c>vip-001.conf</c> file or a stanza in /etc/network/interfaces. Accepts arbitrary text without throwing.</summary>
 internal static partial class UcarpFile
 {
-    /// <summary>A file of any of the three kinds.</summary>
+    /// <summary>Returns whether the text looks like a ucarp command line, settings file or interfaces stanza.</summary>
     public static bool Is(string text) => AnyUcarp().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
 
-    /// <summary>Every ucarp in a file.</summary>
+    /// <summary>Returns the settings of every ucarp instance defined in a file.</summary>
     public static IReadOnlyList<UcarpSettings> Read(string file, string text)
     {
         var found = new List<UcarpSettings>();
@@ -42,7 +42,7 @@ internal static partial class UcarpFile
         return found.Count > 0 ? found : [.. Stanzas(file, lines), .. Settings(file, lines)];
     }
 
-    /// <summary>The words of a command line, without the program.</summary>
+    /// <summary>Parses the arguments of a ucarp command line, excluding the program name.</summary>
     public static UcarpSettings Command(string file, int line, IReadOnlyList<string> words)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -53,7 +53,7 @@ internal static partial class UcarpFile
     private static string Shown(SortedDictionary<string, string> options) =>
         "ucarp " + string.Join(' ', options.Where(static option => option.Key != "pass").Select(static option => !UcarpOptions.HasValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
 
-    // The first word that is the program, with an option behind it.
+    // Returns the arguments after the first word that names the ucarp program, provided that an option follows it. Otherwise returns null.
     private static List<string>? CommandOf(string line)
     {
         var words = ShellWords(line);
@@ -61,7 +61,7 @@ internal static partial class UcarpFile
         return program >= 0 && program + 1 < words.Count && words[program + 1].StartsWith('-') ? words[(program + 1)..] : null;
     }
 
-    /// <summary>As a shell splits them, without what it would put in.</summary>
+    /// <summary>Splits a line into words using shell quoting rules, without performing any expansion.</summary>
     public static List<string> ShellWords(string line)
     {
         var words = new List<string>();
@@ -91,7 +91,7 @@ internal static partial class UcarpFile
         return words;
     }
 
-    // VIP_ADDRESS="10.0.0.254", one ucarp a file; its number may be in the name of the file.
+    // Parses a file of assignments such as VIP_ADDRESS="10.0.0.254". Each file defines one instance, and the file name may contain its vhid.
     private static IEnumerable<UcarpSettings> Settings(string file, string[] lines)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -118,7 +118,7 @@ internal static partial class UcarpFile
             yield return new UcarpSettings(origin, options) { Strays = strays, UnknownVariables = unknown };
     }
 
-    // ucarp-vip 10.0.0.254 below an iface; a second one has :1 behind its words.
+    // Parses options such as "ucarp-vip 10.0.0.254" in an iface stanza. A second instance has the suffix :1 on its option names.
     private static List<UcarpSettings> Stanzas(string file, string[] lines)
     {
         var found = new Dictionary<string, (int Line, SortedDictionary<string, string> Options, List<string> Strays)>(StringComparer.Ordinal);
@@ -134,7 +134,7 @@ internal static partial class UcarpFile
             var parts = key[6..].Split(':');
             var which = $"{card}:{(parts.Length > 1 ? parts[1] : "")}";
             if (!found.TryGetValue(which, out var entry))
-                // Debian's if-up.d always gives --shutdown.
+                // Debian's if-up.d script always passes --shutdown.
                 found[which] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = card, ["srcip"] = stanzas.GetValueOrDefault(card, "").Split('/')[0], ["shutdown"] = UcarpOptions.Flag }, []);
             if (UcarpOptions.ByWord(parts[0]) is not { } option)
                 entry.Strays.Add(key);
@@ -146,7 +146,7 @@ internal static partial class UcarpFile
         return [.. found.Values.Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, Shown(entry.Options)), entry.Options) { Strays = entry.Strays, Stanzas = stanzas })];
     }
 
-    /// <summary>The address of each interface in an /etc/network/interfaces, with the length or the mask of its network where that is said.</summary>
+    /// <summary>Returns the address of each interface in an /etc/network/interfaces file, with its prefix length or netmask if one is specified.</summary>
     public static IReadOnlyDictionary<string, string> Addresses(IEnumerable<string> lines)
     {
         var addresses = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -2,26 +2,26 @@ using System.Globalization;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>What the ucarp of a machine serves.</summary>
+/// <summary>Translates a node's ucarp instances to virtual routers.</summary>
 internal static class UcarpImport
 {
     private const double SkewPerSecond = 256;
     private const string Interfaces = "/etc/network/interfaces";
 
-    /// <summary>The up scripts of distributions, for files that name none.</summary>
+    /// <summary>The default up scripts of Linux distributions, used when the imported file specifies none.</summary>
     private static readonly string[] UsualScripts = ["/usr/share/ucarp/vip-up", "/usr/libexec/ucarp/vip-up"];
 
-    /// <summary>Options of which nothing is made, with what the operator should know.</summary>
+    /// <summary>The ucarp options that are not imported, each with an explanation for the operator.</summary>
     private static readonly (string Options, NoteKind Kind, string Reason)[] Untranslated =
     [
-        ("vhid pass passfile mcast nomcast", NoteKind.Information, "nodes know each other by their key, and speak with each other alone"),
-        ("debug daemonize facility", NoteKind.Information, "the log goes to the journal, and the service manager starts the daemon"),
-        ("neutral", NoteKind.Information, "nothing is called at the start of a machine that stands by"),
-        ("ignoreifstate", NoteKind.Difference, "an address whose interface has no cable counts as failed, and goes to the other machine"),
-        ("help", NoteKind.Information, "with it ucarp prints its options and ends"),
+        ("vhid pass passfile mcast nomcast", NoteKind.Information, "nodes authenticate each other with the cluster key and communicate by unicast"),
+        ("debug daemonize facility", NoteKind.Information, "membershipd logs to the journal, and the service manager starts the daemon"),
+        ("neutral", NoteKind.Information, "no script is run when a node starts as the standby"),
+        ("ignoreifstate", NoteKind.Difference, "a virtual IP whose interface has no carrier counts as failed and moves to the other node"),
+        ("help", NoteKind.Information, "this option only makes ucarp print its usage and exit"),
     ];
 
-    /// <summary>One virtual router for each ucarp. The same address again is that of the next machine, as in notes that have the commands of all.</summary>
+    /// <summary>Creates one virtual router per ucarp instance. A repeated address is attributed to the next node, because an operator's notes may list the commands of all nodes in one file.</summary>
     public static IReadOnlyList<RouterMachine> Run(string file, IReadOnlyList<UcarpSettings> all, List<ImportNote> notes, ThisMachine? machine = null)
     {
         var machines = new List<List<VirtualRouter>> { new() };
@@ -48,32 +48,32 @@ internal static class UcarpImport
                 return fallback;
             if (byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
                 return number;
-            Tell(NoteKind.Mistake, $"--{option} is {text}, not a number from 0 to 255");
+            Tell(NoteKind.Mistake, $"--{option} is {text}, but must be a number from 0 to 255");
             return fallback;
         }
 
         foreach (var (option, value) in settings.Options)
             if (option != "pass" && value.Contains('$', StringComparison.Ordinal))
-                Tell(NoteKind.Mistake, $"--{option} is {value}, which only the shell knows; type the line as ps -C ucarp -o args= shows it, behind mbr config import --");
+                Tell(NoteKind.Mistake, $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         foreach (var stray in settings.Strays)
-            Tell(stray.StartsWith('-') ? NoteKind.Mistake : NoteKind.Decision, stray.StartsWith('-') ? $"{stray} is no option of ucarp; delete it, or correct the word" : $"{stray}: ucarp does not read it, nor does the import; an option begins with -");
+            Tell(stray.StartsWith('-') ? NoteKind.Mistake : NoteKind.Decision, stray.StartsWith('-') ? $"{stray} is not a ucarp option; correct or delete it" : $"{stray}: ignored by ucarp and by the import; options begin with -");
         if (settings.UnknownVariables.Count > 0)
             Tell(NoteKind.Difference,
-                $"{string.Join(", ", settings.UnknownVariables)}: not imported; the import knows no option of ucarp for it");
+                $"{string.Join(", ", settings.UnknownVariables)}: not imported; no corresponding ucarp option is known");
         if (notes.Skip(before).Any(static note => note.IsMistake))
             return null;
         var card = settings["interface"]?.Split(':')[0];
         if (ImportRules.ServiceAddress(settings["addr"] ?? "", 0, out var why) is not { } address)
         {
-            Tell(NoteKind.Mistake, $"--addr is {settings["addr"] ?? "missing"}, not an address that moves: {why}");
+            Tell(NoteKind.Mistake, $"--addr is {settings["addr"] ?? "missing"}, which cannot be used as a virtual IP: {why}");
             return null;
         }
         if (card is not null && !ImportRules.IsInterface(card))
-            Tell(NoteKind.Mistake, $"--interface is {card}, not the name of a network interface");
+            Tell(NoteKind.Mistake, $"--interface is {card}, which is not a valid network interface name");
         var (skew, interval) = (Number("advskew", 0), Number("advbase", 1));
         var addresses = Addresses(settings, address, card, machine, Tell).Select(each => AsServed(each, machine)).ToList();
         if (settings["shutdown"] is null)
-            Tell(NoteKind.Decision, $"without --shutdown ucarp leaves its address on the machine when it ends, and no other machine gets it then; after you stopped ucarp type where it was: {string.Join(" ", Down(settings, addresses[0]))}");
+            Tell(NoteKind.Decision, $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", Down(settings, addresses[0]))}");
         foreach (var (options, kind, reason) in Untranslated)
             if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList() is { Count: > 0 } said)
                 Tell(kind, $"{string.Join(", ", said)}: {reason}");
@@ -89,37 +89,37 @@ internal static class UcarpImport
         };
     }
 
-    /// <summary>What the machine that serves really has: ucarp sets nothing by itself, its up script does.</summary>
+    /// <summary>Determines the addresses that the active node really configures. ucarp sets no address itself; its up script does.</summary>
     private static IReadOnlyList<ServiceAddress> Addresses(UcarpSettings settings, string address, string? card, ThisMachine machine, Action<NoteKind, string> tell)
     {
         var named = new ServiceAddress(address, card, settings.Origin);
         var path = settings["upscript"] ?? Array.Find(UsualScripts, path => machine.ReadText(path) is not null);
         var text = path is null ? null : machine.ReadText(path);
         if (path is null && Alias(settings, address, card) is { } alias)
-            text = $"ifup {alias}";   // as Debian's script does
+            text = $"ifup {alias}";   // Debian's default up script runs this command.
         if (text is null)
         {
             if (path is not null)
-                tell(NoteKind.Decision, $"{path}: the cluster sets the address by itself. If the script does more than ip addr add, keep it as a resource: {Hook(settings, address)}");
+                tell(NoteKind.Decision, $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {Hook(settings, address)}");
             return [named];
         }
         IReadOnlyDictionary<string, string>? stanzas = settings.Stanzas.Count > 0 ? settings.Stanzas : null;
         var script = UcarpScript.Read(text, [card ?? "", address, settings["xparam"] ?? ""], settings.Origin, name => (stanzas ??= UcarpFile.Addresses((machine.ReadText(Interfaces) ?? "").Split('\n'))).GetValueOrDefault(name));
         if (script.DoesMore)
-            tell(NoteKind.Decision, $"{path}: it does more than to set addresses. Keep the rest of it as a resource: {Hook(settings, address)}");
+            tell(NoteKind.Decision, $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {Hook(settings, address)}");
         if (script.Addresses.Count == 0)
             return [named];
         if (!script.Addresses.Any(each => each.Plain == address))
-            tell(NoteKind.Decision, $"--addr is {address}, but {path ?? Interfaces} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have reached so far; that is taken over");
+            tell(NoteKind.Decision, $"--addr is {address}, but {path ?? Interfaces} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
         return [.. script.Addresses.OrderByDescending(each => each.Plain == address).DistinctBy(static each => each.Plain)];
     }
 
-    /// <summary>While this machine serves an address it knows best where it lies.</summary>
+    /// <summary>If this host currently holds the virtual IP, uses its actual prefix length and interface instead of those in the files.</summary>
     private static ServiceAddress AsServed(ServiceAddress address, ThisMachine machine) => machine.Addresses.FirstOrDefault(own => own.Address.ToString() == address.Plain) is { PrefixLength: > 0 } own
         ? address with { Text = string.Create(CultureInfo.InvariantCulture, $"{address.Plain}/{own.PrefixLength}"), Interface = own.Interface }
         : address;
 
-    /// <summary>The stanza that belongs to a ucarp in /etc/network/interfaces; where there are several ucarps, the one with its address.</summary>
+    /// <summary>Finds the alias stanza (such as <c>eth0:ucarp</c>) for an instance in /etc/network/interfaces, preferring one with the instance's address.</summary>
     private static string? Alias(UcarpSettings settings, string address, string? card)
     {
         var usual = $"{card}:ucarp";
@@ -130,7 +130,7 @@ internal static class UcarpImport
         ? new[] { script, settings["interface"] ?? "eth0", address.Plain, settings["xparam"] }.OfType<string>()
         : ["ip", "address", "delete", address.Text, "dev", address.Interface ?? "eth0"];
 
-    // ucarp calls its scripts with interface, address and what --xparam says.
+    // ucarp passes the interface, the address and the --xparam value to its scripts.
     private static string Hook(UcarpSettings settings, string address)
     {
         string Command(string option) => settings[option] is { } script ? $", {(option == "upscript" ? "started" : "stopped")}: [{string.Join(", ", new[] { script, settings["interface"] ?? "eth0", address, settings["xparam"] }.OfType<string>().Select(ImportedConfiguration.Quote))}]" : "";

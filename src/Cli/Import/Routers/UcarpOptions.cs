@@ -1,14 +1,14 @@
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>The options of ucarp 1.5.2, and the words by which files of distributions call them.</summary>
+/// <summary>The command-line options of ucarp 1.5.2, and their names in the settings files of Linux distributions.</summary>
 internal static class UcarpOptions
 {
-    /// <summary>The value of an option that has none.</summary>
+    /// <summary>The value stored for an option that takes no argument.</summary>
     public const string Flag = "yes";
 
     private static readonly string[] Off = ["no", "off", "false", "0"];
 
-    /// <summary>Letters of the options; the last part says that a value follows.</summary>
+    /// <summary>The short letter and long name of each option, and whether it takes a value.</summary>
     private static readonly (char Letter, string Name, bool HasValue)[] All =
     [
         ('i', "interface", true), ('s', "srcip", true), ('m', "mcast", true), ('v', "vhid", true), ('p', "pass", true), ('o', "passfile", true), ('P', "preempt", false), ('n', "neutral", false), ('a', "addr", true),
@@ -16,7 +16,7 @@ internal static class UcarpOptions
         ('f', "facility", true), ('x', "xparam", true), ('S', "ignoreifstate", false), ('M', "nomcast", false), ('h', "help", false),
     ];
 
-    /// <summary>Words of the settings files, and of interfaces behind <c>ucarp-</c>.</summary>
+    /// <summary>Maps settings file variables, and the <c>ucarp-</c> keys of /etc/network/interfaces without that prefix, to long option names.</summary>
     private static readonly Dictionary<string, string> Names =
         new[]
         {
@@ -25,16 +25,16 @@ internal static class UcarpOptions
         }
         .Select(static line => line.Split(' ')).SelectMany(static words => words.Skip(1).Select(word => (Word: word, Option: words[0]))).ToDictionary(static each => each.Word, static each => each.Option, StringComparer.Ordinal);
 
-    /// <summary>The option that a word of a file stands for; null: none.</summary>
+    /// <summary>Returns the long option name for a key in a settings or interfaces file, or null if the key is unknown.</summary>
     public static string? ByWord(string word) => Names.GetValueOrDefault(word);
 
-    /// <summary>Whether a word of /etc/network/interfaces switches an option on: Debian's script takes every value that does not begin with one of these.</summary>
+    /// <summary>Returns whether a value in /etc/network/interfaces enables an option. Debian's script accepts any value that does not begin with no, off, false or 0.</summary>
     public static bool IsOn(string value) => !Off.Any(off => value.StartsWith(off, StringComparison.Ordinal));
 
-    /// <summary>Whether an option takes a value.</summary>
+    /// <summary>Returns whether the ucarp option with this long name takes a value.</summary>
     public static bool HasValue(string option) => Array.Exists(All, each => each.Name == option && each.HasValue);
 
-    /// <summary>Reads the words behind the program; gives those that ucarp does not know or does not read.</summary>
+    /// <summary>Parses ucarp's arguments into <paramref name="options"/> and returns the arguments that ucarp does not recognize or ignores.</summary>
     public static IReadOnlyList<string> Read(IReadOnlyList<string> words, SortedDictionary<string, string> options)
     {
         var strays = new List<string>();
@@ -70,7 +70,7 @@ internal static class UcarpOptions
         return strays;
     }
 
-    // As getopt_long(3): a beginning is enough where only one option has it.
+    // As in getopt_long(3), an unambiguous prefix of a long option name is accepted.
     private static (char Letter, string? Name, bool HasValue) ByName(string name)
     {
         var fitting = Array.FindAll(All, each => each.Name.StartsWith(name, StringComparison.Ordinal));

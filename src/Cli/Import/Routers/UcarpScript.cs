@@ -2,21 +2,21 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>What ucarp's up script does: only there stands how long the network of the address is, and which others come with it.</summary>
-/// <param name="Addresses">What it sets, with the length of the network where that is said.</param>
-/// <param name="DoesMore">Something that the cluster does not do by itself.</param>
+/// <summary>The result of analyzing a ucarp up script, which is the only source of the virtual IP's prefix length and of any additional addresses.</summary>
+/// <param name="Addresses">The addresses that the script configures, with their prefix lengths if specified.</param>
+/// <param name="DoesMore">Whether the script also runs commands that the cluster does not replace.</param>
 internal sealed partial record UcarpScript(IReadOnlyList<ServiceAddress> Addresses, bool DoesMore)
 {
-    private static readonly string[] Harmless = ["set", "exit", "echo", "logger", "true", ":", "arping", "send_arp"];   // an address is announced by itself
+    private static readonly string[] Harmless = ["set", "exit", "echo", "logger", "true", ":", "arping", "send_arp"];   // The ARP tools are not needed, because the cluster announces virtual IPs itself.
 
-    /// <summary>Words before a command, and commands that only ask.</summary>
+    /// <summary>Shell words that may precede a command, and shell keywords and test commands that have no side effects.</summary>
     private static readonly string[] Leading = ["exec", "sudo", "then", "else", "do"], Asking = ["if", "elif", "fi", "done", "[", "[[", "test"];
 
-    /// <summary>Reads the commands as ucarp calls the script: with the interface, the address and what --xparam says.</summary>
-    /// <param name="text">The script.</param>
-    /// <param name="parameters">What stands for $1, $2 and $3.</param>
-    /// <param name="origin">The line that names the script.</param>
-    /// <param name="stanza">The address of an interface in /etc/network/interfaces; null: there is none.</param>
+    /// <summary>Analyzes the script's commands, assuming that ucarp calls it with the interface, the address and the <c>--xparam</c> value.</summary>
+    /// <param name="text">The content of the script.</param>
+    /// <param name="parameters">The values of $1, $2 and $3.</param>
+    /// <param name="origin">The source line that refers to the script.</param>
+    /// <param name="stanza">Returns the address of an interface in /etc/network/interfaces, or null if it has none.</param>
     public static UcarpScript Read(string text, IReadOnlyList<string> parameters, OriginalLine origin, Func<string, string?> stanza)
     {
         var (found, doesMore) = (new List<ServiceAddress>(), false);
@@ -41,7 +41,7 @@ internal sealed partial record UcarpScript(IReadOnlyList<ServiceAddress> Address
         return new UcarpScript(found, doesMore);
     }
 
-    /// <summary>The address that a command sets; null: it does something else.</summary>
+    /// <summary>Returns the address and interface that an <c>ifup</c>, <c>ifconfig</c> or <c>ip</c> command configures, or null for any other command.</summary>
     private static (string Address, string? Interface)? Set(List<string> words, Func<string, string?> stanza)
     {
         var program = Path.GetFileName(words[0]);
@@ -56,7 +56,7 @@ internal sealed partial record UcarpScript(IReadOnlyList<ServiceAddress> Address
         return rest.Find(static word => ForeignAddress.Parse(word.Split('/')[0]) is not null) is { } address ? (address, card?.Split(':')[0]) : null;
     }
 
-    /// <summary>Of a network as 24 or 255.255.255.0; 0: not said.</summary>
+    /// <summary>Returns the prefix length of an address with a suffix such as /24 or /255.255.255.0, or 0 if it has no valid suffix.</summary>
     private static int Length(string address) => address.Split('/') is [_, var text] ? ImportRules.PrefixLength(text) ?? 0 : 0;
 
     [GeneratedRegex(@"\$\{?(\d|[A-Za-z_]\w*)\}?")]

@@ -2,69 +2,69 @@ using System.Net;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>An address that one of several machines serves, as one of them describes it for VRRP (keepalived) or CARP (ucarp).</summary>
-/// <param name="Name">Of the resource that it becomes.</param>
-/// <param name="Id">Its number on the network; the same on all machines.</param>
-/// <param name="Origin">The line that begins it.</param>
+/// <summary>A VRRP (keepalived) or CARP (ucarp) virtual router, as defined in one node's configuration.</summary>
+/// <param name="Name">The name from which the generated resource names are derived.</param>
+/// <param name="Id">The virtual router id (VRID or vhid), which is the same on all nodes.</param>
+/// <param name="Origin">The first source line of the router's definition.</param>
 internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin)
 {
-    /// <summary>The addresses, each with its interface.</summary>
+    /// <summary>The router's virtual IPs, each with its interface.</summary>
     public IReadOnlyList<ServiceAddress> Addresses { get; init; } = [];
 
-    /// <summary>The machine with the highest one serves; null: nothing is said.</summary>
+    /// <summary>The node's priority for this router, or null if unspecified. The node with the highest priority becomes master.</summary>
     public int? Rank { get; init; }
 
-    /// <summary>The rank as it was written, where a lower machine never serves beside a higher one; null: it decides less than that.</summary>
+    /// <summary>The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less decisive.</summary>
     public string? RankText { get; init; }
 
-    /// <summary>It says of itself that it begins as the one that serves; null: nothing is said.</summary>
+    /// <summary>Whether the node is configured to start as master, or null if unspecified.</summary>
     public bool? IsFirst { get; init; }
 
-    /// <summary>A machine of higher rank takes the address back.</summary>
+    /// <summary>Whether the node takes the virtual IPs back from a node with a lower priority.</summary>
     public bool Preempts { get; init; }
 
-    /// <summary>How long that one has to be there first.</summary>
+    /// <summary>How long the node must be up before it preempts a node with a lower priority.</summary>
     public TimeSpan PreemptDelay { get; init; }
 
-    /// <summary>After this silence another machine takes over.</summary>
+    /// <summary>How long a backup node waits without advertisements before it takes over.</summary>
     public TimeSpan Silence { get; init; }
 
-    /// <summary>This machine's own address, where it is said.</summary>
+    /// <summary>The node's own source address, or null if unspecified.</summary>
     public IPAddress? Source { get; init; }
 
-    /// <summary>Addresses of the others, where they are said.</summary>
+    /// <summary>The addresses of the other nodes, if the configuration lists them.</summary>
     public IReadOnlyList<IPAddress> Peers { get; init; } = [];
 
-    /// <summary>Commands that speak for a machine.</summary>
+    /// <summary>The health check commands whose success makes a node preferred.</summary>
     public IReadOnlyList<string> Probes { get; init; } = [];
 
-    /// <summary>What is told when the address comes and goes.</summary>
+    /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
     public IReadOnlyList<RouterHook> Hooks { get; init; } = [];
 
-    /// <summary>Name of the router before it in the list on whose machine it stays; null: on its own.</summary>
+    /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
     public string? Follows { get; init; }
 }
 
-/// <summary>An address that moves.</summary>
-/// <param name="Text">With the length of its network, or without.</param>
-/// <param name="Interface">Null: by the route.</param>
+/// <summary>A virtual IP address that fails over between nodes.</summary>
+/// <param name="Text">The address, with an optional prefix length.</param>
+/// <param name="Interface">The network interface, or null to select it from the routing table.</param>
 internal sealed record ServiceAddress(string Text, string? Interface, OriginalLine Origin)
 {
-    /// <summary>Without the length of its network.</summary>
+    /// <summary>The address without its prefix length.</summary>
     public string Plain => Text.Split('/')[0];
 }
 
-/// <summary>Programs that are told; null: none.</summary>
+/// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
 internal sealed record RouterHook(OriginalLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped);
 
-/// <summary>What one machine has of it.</summary>
-/// <param name="File">For sentences.</param>
+/// <summary>The virtual routers defined in one node's files.</summary>
+/// <param name="File">The file name, used in messages.</param>
 internal sealed record RouterMachine(string File, IReadOnlyList<VirtualRouter> Routers)
 {
-    /// <summary>What the machine may be called, the surest first; often none of it is the name of a node.</summary>
+    /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
-    /// <summary>What it has of another machine's router: the same number, which each interface and protocol has for itself, and an address or the name.</summary>
+    /// <summary>Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and protocol, so must the name or an address.</summary>
     public VirtualRouter? Same(VirtualRouter router) =>
         Routers.FirstOrDefault(each => each.Id == router.Id && (each.Name == router.Name || each.Addresses.Any(address => router.Addresses.Any(other => other.Plain == address.Plain))));
 }
