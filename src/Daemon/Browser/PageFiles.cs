@@ -2,16 +2,16 @@ using System.Reflection;
 
 namespace Membership.Daemon.Browser;
 
-/// <summary>The page's own files, the same from a daemon and from <c>mbr page</c>.</summary>
+/// <summary>The static files of the web page. The daemon and <c>mbr page</c> serve the same files.</summary>
 internal static class PageFiles
 {
-    /// <summary>What a browser may load, and whom it may ask, for this page.</summary>
+    /// <summary>The Content-Security-Policy header of the page, which limits what the browser may load and connect to.</summary>
     public const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
-    /// <summary>Of the history, so many are shown.</summary>
+    /// <summary>The maximum number of history events that the page shows.</summary>
     public const uint EventsMax = 60;
 
-    /// <summary>A file with its type; null: there is none at this path.</summary>
+    /// <summary>Returns the content and media type of the file at a URL path, or null if there is no such file.</summary>
     public static (string Text, string Type)? Find(string? path) => path switch
     {
         "/" => (Read("page.html"), "text/html; charset=utf-8"),
@@ -22,7 +22,7 @@ internal static class PageFiles
 
     private static string Read(string file)
     {
-        using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Membership.Daemon.Browser.{file}")!;   // it is built in
+        using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Membership.Daemon.Browser.{file}")!;   // not null: the file is an embedded resource
         using var reader = new StreamReader(stream);
         return reader.ReadToEnd();
     }

@@ -6,13 +6,13 @@ using Membership.V1;
 
 namespace Membership.Daemon.Browser;
 
-/// <summary>The cluster as the page draws it: nothing in it changes while nothing happens. Ages are told apart from it.</summary>
-/// <param name="showsReasons">Includes sentences that may quote programs and devices. Otherwise <see cref="Redaction"/> applies.</param>
+/// <summary>Serializes cluster state to JSON for the web page. Durations are serialized separately, so that the snapshot of an idle cluster does not change.</summary>
+/// <param name="showsReasons">True to include messages that may quote program output and fence devices. Otherwise <see cref="Redaction"/> applies.</param>
 internal sealed class PictureJson(bool showsReasons)
 {
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };   // it is read by a parser, and set as text
+    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };   // relaxed escaping is safe: the page parses the JSON and inserts values only as text
 
-    /// <summary>Everything but ages.</summary>
+    /// <summary>Serializes a snapshot of the cluster, without durations.</summary>
     public string Of(GetStatusResponse status, ResourceTable resources, V1.Quorum? quorum)
     {
         var picture = new JsonObject
@@ -50,23 +50,23 @@ internal sealed class PictureJson(bool showsReasons)
         return picture.ToJsonString(Plain);
     }
 
-    /// <summary>For how long each node has been as it is.</summary>
-    /// <param name="status">Says so.</param>
-    /// <param name="age">Of that.</param>
-    /// <param name="now">The time of day.</param>
+    /// <summary>Serializes the current time and how long each node has been in its current state.</summary>
+    /// <param name="status">The status that contains the durations.</param>
+    /// <param name="age">The time since <paramref name="status"/> was read. It is added to each duration.</param>
+    /// <param name="now">The wall-clock time.</param>
     public static string Ages(GetStatusResponse status, TimeSpan age, DateTimeOffset now) => new JsonObject
     {
         ["now"] = now.ToUnixTimeMilliseconds(),
         ["since_ms"] = new JsonObject(status.Nodes.Select(node => KeyValuePair.Create(node.Name, (JsonNode?)(node.SinceMs + (long)age.TotalMilliseconds)))),
     }.ToJsonString(Plain);
 
-    /// <summary>What would become of it.</summary>
-    /// <param name="then">The answer.</param>
-    /// <param name="command">What does it; empty: nobody can do it here.</param>
+    /// <summary>Serializes the result of a what-if simulation.</summary>
+    /// <param name="then">The simulation result.</param>
+    /// <param name="command">The command that would carry out the scenario, or empty if it cannot be carried out from here.</param>
     public string Of(SimulateResponse then, string command = "") => new JsonObject
     {
         ["command"] = command,
-        ["era"] = $"{then.Era}",       // a number of JavaScript would round it
+        ["era"] = $"{then.Era}",       // a string, because a JavaScript number would lose precision
         ["place"] = $"{then.Place}",
         ["quorate"] = then.Quorate,
         ["quorum"] = then.QuorumReason,
@@ -84,7 +84,7 @@ internal sealed class PictureJson(bool showsReasons)
         }),
     }.ToJsonString(Plain);
 
-    /// <summary>What happened.</summary>
+    /// <summary>Serializes the event history.</summary>
     public string Of(GetHistoryResponse history) => new JsonObject
     {
         ["events"] = List(history.Events, happened => Of(showsReasons ? happened : Redaction.Of(happened))),

@@ -10,19 +10,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Daemon.Browser;
 
-/// <summary>The page for people at <c>/</c> of <c>api.page</c>: a picture of the cluster that is always the newest or says that it is not, and what would happen if. Reading only.</summary>
-/// <param name="source">What is shown now.</param>
-/// <param name="whatIf">Answers what if.</param>
-/// <param name="chronicle">Knows what happened.</param>
-/// <param name="json">Writes those answers.</param>
-/// <param name="current">Knows the nodes, by whose names the page may be asked for.</param>
-/// <param name="stops">The daemon does.</param>
+/// <summary>Serves the read-only web page at <c>/</c> of <c>api.page</c>. The page shows the live cluster state, marks that state when it is stale, and runs what-if simulations.</summary>
+/// <param name="source">Provides the current cluster snapshot.</param>
+/// <param name="whatIf">Runs what-if simulations.</param>
+/// <param name="chronicle">Provides the event history.</param>
+/// <param name="json">Serializes simulation results and the event history.</param>
+/// <param name="current">The active configuration. Its node names are accepted as host names in requests.</param>
+/// <param name="stops">Cancelled when the daemon stops.</param>
 internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, ChronicleAbility chronicle, PictureJson json, CurrentConfiguration current, CancellationToken stops)
 {
-    /// <summary>Open pages at a time: the server has connections for others, too.</summary>
+    /// <summary>The maximum number of concurrent live streams. The limit leaves server connections free for other requests.</summary>
     public const int ReadersMax = 16;
 
-    /// <summary>Between two pictures.</summary>
+    /// <summary>The minimum interval between two snapshots on a live stream.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
     private const string ForeignHost =
@@ -31,7 +31,7 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
     private readonly PageHosts _hosts = PageHosts.Of(current);
     private int _readers;
 
-    /// <summary>Answers one request; false: it has no such path.</summary>
+    /// <summary>Handles one HTTP request. Returns false if the path does not belong to the page.</summary>
     public async Task<bool> AnswerAsync(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";
@@ -41,7 +41,7 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
         context.Response.Headers["Referrer-Policy"] = "no-referrer";
         if (!await _hosts.AllowsAsync(context.Request.Host.Host, context.RequestAborted))
             await SayAsync(context, StatusCodes.Status421MisdirectedRequest, ForeignHost);
-        else if (!HttpMethods.IsGet(context.Request.Method)) await SayAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is for reading only\n");
+        else if (!HttpMethods.IsGet(context.Request.Method)) await SayAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is read-only\n");
         else if (path == "/live") await LiveAsync(context);
         else if (path == "/whatif") await WhatIfAsync(context);
         else if (path == "/history") await SayAsync(context, StatusCodes.Status200OK, json.Of(await Task.Run(() => chronicle.Get(new GetHistoryRequest { Last = PageFiles.EventsMax }), context.RequestAborted)), "application/json; charset=utf-8");
@@ -49,14 +49,14 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
         return true;
     }
 
-    /// <summary>The picture at each change, and a beat each second for as long as the ring thread answers: a page that hears none says that its picture is old.</summary>
+    /// <summary>Streams a snapshot after each change, and a heartbeat every second while the ring thread responds. When the heartbeats stop, the page marks its state as stale.</summary>
     private async Task LiveAsync(HttpContext context)
     {
         try
         {
             if (Interlocked.Increment(ref _readers) > ReadersMax)
             {
-                await SayAsync(context, StatusCodes.Status503ServiceUnavailable, string.Create(CultureInfo.InvariantCulture, $"{ReadersMax} pages are open already\n"));
+                await SayAsync(context, StatusCodes.Status503ServiceUnavailable, string.Create(CultureInfo.InvariantCulture, $"too many open pages: the limit is {ReadersMax}\n"));
                 return;
             }
 
@@ -80,7 +80,7 @@ internal sealed class PicturePage(PictureSource source, WhatIfApi whatIf, Chroni
         }
         catch (Exception over) when (over is OperationCanceledException or RingStoppedException or IOException)
         {
-            // The page was closed, or the daemon stops: its reader sees that nothing comes any more.
+            // The page was closed or the daemon is stopping. The browser detects the end of the stream.
         }
         finally
         {

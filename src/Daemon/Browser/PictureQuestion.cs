@@ -3,10 +3,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Browser;
 
-/// <summary>What the page supposes, as it stands in an address: <c>power=1</c>, <c>cable=2/A</c>, <c>move=web/3</c>.</summary>
+/// <summary>Parses a what-if scenario from the page's query string, such as <c>power=1</c>, <c>cable=2/A</c> or <c>move=web/3</c>.</summary>
 internal static class PictureQuestion
 {
-    /// <summary>Reads it; what makes no sense is left out.</summary>
+    /// <summary>Converts query parameters to a simulation request. Invalid parameters are ignored.</summary>
     public static SimulateRequest Read(IEnumerable<(string What, string Value)> query) => new() { Suppositions = { query.Select(static each => Read(each.What, each.Value)).OfType<Supposition>() } };
 
     private static Supposition? Read(string what, string value)

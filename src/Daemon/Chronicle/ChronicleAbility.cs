@@ -14,14 +14,14 @@ using RingEvent = Membership.Daemon.Ring.RingEvent;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>The history of the cluster as this node has seen it: written as it happens, and served. HistoryService of proto/membership/v1/history.proto.</summary>
-/// <param name="self">This node.</param>
-/// <param name="current">Knows the names.</param>
-/// <param name="file">Where it is kept.</param>
-/// <param name="time">Says when.</param>
+/// <summary>Records cluster events as this node observes them, and serves that history. Implements HistoryService from proto/membership/v1/history.proto.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="current">The active configuration, used to look up node names.</param>
+/// <param name="file">Stores the history on disk.</param>
+/// <param name="time">The clock for event timestamps.</param>
 internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current, ChronicleFile file, TimeProvider time) : HistoryService.HistoryServiceBase, IAbility
 {
-    /// <summary>Events of one answer.</summary>
+    /// <summary>The maximum number of events in one response.</summary>
     public const int EventsMax = 10_000;
 
     private const int EventsUsual = 200;
@@ -31,26 +31,26 @@ internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
     private readonly DateTimeOffset _began = time.GetUtcNow();
-    private readonly Channel<(object What, DateTimeOffset At)> _reports = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // who floods it loses what comes later
+    private readonly Channel<(object What, DateTimeOffset At)> _reports = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // when the queue is full, new reports are dropped
 
     private volatile bool _isStopping;
 
-    /// <summary>The resources, as soon as there are any to tell of.</summary>
+    /// <summary>The source of resource states whose changes are recorded, or null if there is none yet.</summary>
     public ResourceHistory? Resources { get; set; }
 
-    /// <summary>Asks the ring thread what it has decided lately.</summary>
+    /// <summary>Fetches the log of recent decisions from the ring thread.</summary>
     public Func<CancellationToken, Task<DecisionFile>>? Decisions { get; set; }
 
-    /// <summary>Ring thread, never waits.</summary>
+    /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
     public void Add(RingEvent happened)
     {
         if (happened is RingEvent.View or RingEvent.Quorum or RingEvent.OfNode { Fact: Node.NodeFact.Peer or Node.NodeFact.Link or Node.NodeFact.LocksFreed }) Report(happened);
     }
 
-    /// <summary>The cluster goes by this, as far as this node knows; told again and again.</summary>
+    /// <summary>Reports the active configuration as this node knows it. May be called repeatedly with the same configuration.</summary>
     public void InForce(ClusterConfiguration configuration) => Report(configuration);
 
-    /// <summary>An operator or a program has changed something.</summary>
+    /// <summary>Records a state-changing API call made by an operator or a client.</summary>
     public void Said(string who, string method, string arguments, string outcome)
     {
         var name = method[(method.LastIndexOf('/') + 1)..];
@@ -71,11 +71,11 @@ internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current
 
     public override async Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context)
     {
-        var file = await Decisions!(context.CancellationToken).OrStopped();   // set before anybody is served
+        var file = await Decisions!(context.CancellationToken).OrStopped();   // not null: set before the API starts serving
         return await Task.Run(() => new GetDecisionsResponse { File = ByteString.CopyFrom((request.WithoutText ? file with { Steps = DecisionNames.Hide(file.Steps) } : file).ToBytes()) }, context.CancellationToken);
     }
 
-    /// <summary>Reads it from disk.</summary>
+    /// <summary>Reads the events that match the request from disk.</summary>
     public GetHistoryResponse Get(GetHistoryRequest request)
     {
         var last = request.Last == 0 ? EventsUsual : (int)Math.Min(request.Last, EventsMax);
@@ -87,7 +87,7 @@ internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        await Task.Yield();   // the daemon does not wait for some megabytes
+        await Task.Yield();   // do not delay startup by reading several megabytes of history
         var told = file.Read();
         var chronicler = new Chronicler(self, current, told);
         file.Append([Begin(told is [.., var last] ? last : null)]);
@@ -98,11 +98,11 @@ internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
 
         Write(chronicler);
-        if (_isStopping) file.Append([new Happening(time.GetUtcNow(), Stop, $"the daemon of {NameOfSelf} stops", [NameOfSelf])]);   // the last line, see Begin
+        if (_isStopping) file.Append([new Happening(time.GetUtcNow(), Stop, $"the daemon on {NameOfSelf} is stopping", [NameOfSelf])]);   // must be the last line: CreateStartEntry uses it to detect a clean shutdown
     }
 
     private void Write(Chronicler chronicler)
@@ -123,17 +123,17 @@ internal sealed class ChronicleAbility(NodeId self, CurrentConfiguration current
         file.Append(happenings);
     }
 
-    // A node that leaves sees the others go, which says nothing of them. Who asked for it is told all the same.
+    // A node that is leaving sees its peers disappear although they are still up, so only operator commands are recorded during shutdown.
     private void Report(object what)
     {
         if (!_isStopping || what is Happening) _reports.Writer.TryWrite((what, time.GetUtcNow()));
     }
 
-    /// <summary>What came since the last daemon nobody has seen here.</summary>
+    /// <summary>Creates the "daemon started" entry, which notes the gap in the history since the previous daemon's last entry.</summary>
     private Happening Begin(Happening? last)
     {
-        var gap = last is null ? "" : $"nothing is known here of what happened since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == Stop ? "" : ", when the one before it ended without a word")}";
-        return new Happening(_began, "start", $"the daemon of {NameOfSelf} has started", [NameOfSelf]) { Reason = gap };
+        var gap = last is null ? "" : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == Stop ? "" : "; the previous daemon did not shut down cleanly")}";
+        return new Happening(_began, "start", $"the daemon on {NameOfSelf} started", [NameOfSelf]) { Reason = gap };
     }
 
     private Task FollowAsync(CancellationToken cancellationToken) => Resources?.FollowAsync(Report, cancellationToken) ?? Task.CompletedTask;

@@ -3,15 +3,15 @@ using System.Text.Json;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>What happened, in the state directory: one JSON object a line, in two files of which the older one is forgotten when the other is full.</summary>
+/// <summary>Stores the event history in the state directory, one JSON object per line. When the current file is full, it replaces the single rotated file.</summary>
 /// <param name="directory">The state directory.</param>
-/// <param name="failed">Told of a write that failed: what happened then is not in the history.</param>
+/// <param name="failed">Called when a read or write fails. Events from a failed write are missing from the history.</param>
 internal sealed class ChronicleFile(string directory, Action failed)
 {
-    /// <summary>Name of the file; the older one has <c>.1</c> behind it.</summary>
+    /// <summary>The name of the current file. The rotated file has the suffix <c>.1</c>.</summary>
     public const string Name = "history";
 
-    /// <summary>Of each of the two.</summary>
+    /// <summary>The maximum size of each of the two files, in bytes.</summary>
     public const int BytesMax = 4 * 1024 * 1024;
 
     private readonly Lock _gate = new();
@@ -20,7 +20,7 @@ internal sealed class ChronicleFile(string directory, Action failed)
 
     private string Older => $"{Newer}.1";
 
-    /// <summary>Adds lines. A line that a crash has cut off is passed over by who reads.</summary>
+    /// <summary>Appends entries to the file. If a crash truncates a line, readers skip it.</summary>
     public void Append(IReadOnlyCollection<Happening> happenings)
     {
         if (happenings.Count == 0) return;
@@ -42,7 +42,7 @@ internal sealed class ChronicleFile(string directory, Action failed)
         }
     }
 
-    /// <summary>All that is kept, the oldest first. Lines that make no sense are passed over.</summary>
+    /// <summary>Reads all stored entries, oldest first. Invalid lines are skipped.</summary>
     public IReadOnlyList<Happening> Read()
     {
         lock (_gate)
@@ -75,7 +75,7 @@ internal sealed class ChronicleFile(string directory, Action failed)
         }
         catch (JsonException)
         {
-            return null;   // cut off by a crash or a full disk
+            return null;   // the line was truncated by a crash or a full disk
         }
     }
 }

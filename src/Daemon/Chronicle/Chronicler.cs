@@ -10,13 +10,13 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>Makes sentences of what the ring, the resources and operators report, where something has happened that somebody may ask about later. One caller at a time.</summary>
+/// <summary>Turns ring events, resource states and configuration changes into history entries, keeping only those useful for later diagnosis. Not thread-safe.</summary>
 internal sealed class Chronicler
 {
-    /// <summary>Fencing operations remembered as recorded; beyond this, those that the cluster has forgotten are dropped.</summary>
+    /// <summary>The number of recorded fencing operations to remember. At this limit, operations that the cluster no longer tracks are dropped.</summary>
     private const int ShotsMax = 1024;
 
-    /// <summary>A link that is down with its whole node is no story of its own.</summary>
+    /// <summary>How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.</summary>
     private static readonly TimeSpan LinkSettles = TimeSpan.FromSeconds(3);
 
     private readonly HashSet<NodeId> _saidGoodbye = [];
@@ -31,25 +31,25 @@ internal sealed class Chronicler
     private bool _knowsMachines;
     private ClusterConfiguration? _inForce;
 
-    /// <param name="self">This node.</param>
-    /// <param name="current">Knows the names, and how long a silent node is waited for.</param>
-    /// <param name="told">What earlier daemons told, the oldest first.</param>
+    /// <param name="self">The id of the local node.</param>
+    /// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
+    /// <param name="told">The entries that earlier daemon runs recorded, oldest first.</param>
     public Chronicler(NodeId self, CurrentConfiguration current, IEnumerable<Happening> told)
     {
         (_self, _current) = (self, current);
         _services = new ServiceStory(current, WithNames, node => _members.Contains(node) ? null : _saidGoodbye.Contains(node) ? ServiceStory.Gone.Left : ServiceStory.Gone.Lost, told.Where(static each => each is { Kind: "resource", About.Count: > 0 }).GroupBy(static each => each.About[0]).ToDictionary(static each => each.Key, static each => each.Last().Id));
     }
 
-    /// <summary>The ring reports something.</summary>
+    /// <summary>Returns the history entries for a ring event.</summary>
     public IEnumerable<Happening> Take(RingEvent happened, DateTimeOffset at)
     {
         switch (happened)
         {
             case RingEvent.View { Value.Transitional: false } view: return Take(view.Value, at);
             case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
-                var isFirst = _isQuorate is null && !quorum.State.IsQuorate;   // a node that has just started has none yet
+                var isFirst = _isQuorate is null && !quorum.State.IsQuorate;   // a node that has just started has no quorum yet, which is not worth an entry
                 _isQuorate = quorum.State.IsQuorate;
-                return isFirst ? [] : [new Happening(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum: nothing may run there", [NameOf(_self)]) { Reason = WithNames(quorum.State.Reason) }];
+                return isFirst ? [] : [new Happening(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = WithNames(quorum.State.Reason) }];
             case RingEvent.OfNode { Fact: NodeFact.Peer { Reason: PeerReason.Left } left }:
                 _saidGoodbye.Add(left.Node);
                 return [];
@@ -62,7 +62,7 @@ internal sealed class Chronicler
         }
     }
 
-    /// <summary>Time passes: links that stay as they are.</summary>
+    /// <summary>Returns entries for link state changes that have been stable for long enough. Called periodically.</summary>
     public IEnumerable<Happening> Settle(DateTimeOffset now)
     {
         foreach (var (link, (state, at)) in _links.Where(link => now - link.Value.At > LinkSettles).ToList())
@@ -74,7 +74,7 @@ internal sealed class Chronicler
         }
     }
 
-    /// <summary>The resources are like this now.</summary>
+    /// <summary>Returns the history entries for a new resource state: resource changes and fencing operations.</summary>
     public IEnumerable<Happening> Take(FailoverState state, DateTimeOffset at)
     {
         if (!state.IsPrimary) yield break;
@@ -82,7 +82,7 @@ internal sealed class Chronicler
         foreach (var machine in state.Machines)
         {
             foreach (var shot in machine.Shots.Where(shot => _shots.Add((machine.Node, shot.Era, shot.Step)) && _knowsMachines))
-                yield return new Happening(at, "machine", $"the machine of {NameOf(machine.Node)} was switched off{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", or should have been")}", [NameOf(machine.Node)]) { Reason = WithNames(machine.Outcome), Id = string.Create(CultureInfo.InvariantCulture, $"{shot.Era}.{shot.Step} off") };
+                yield return new Happening(at, "machine", $"{NameOf(machine.Node)} was fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}", [NameOf(machine.Node)]) { Reason = WithNames(machine.Outcome), Id = string.Create(CultureInfo.InvariantCulture, $"{shot.Era}.{shot.Step} off") };
         }
 
         _knowsMachines = true;
@@ -90,7 +90,7 @@ internal sealed class Chronicler
         _shots.IntersectWith(state.Machines.SelectMany(static machine => machine.Shots.Select(shot => (machine.Node, shot.Era, shot.Step))));
     }
 
-    /// <summary>The cluster goes by this configuration now; resources are told by themselves.</summary>
+    /// <summary>Returns an entry if the active configuration has changed. Changes to the resources section are recorded separately.</summary>
     public IEnumerable<Happening> Take(ClusterConfiguration inForce, DateTimeOffset at)
     {
         var before = _inForce;
@@ -103,7 +103,7 @@ internal sealed class Chronicler
         var (node, others) = (NameOf(freed.Node), freed.Count - freed.Names.Count);
         var names = string.Join(", ", freed.Names.Select(static name => Printable.Text(name)));
         var which = others == 0 ? names : freed.Names.Count == 0 ? $"{others} locks" : $"{names} and {others} more";
-        return new Happening(at, "lock", $"others may have what programs on {node} had locked: {which}", [node, .. freed.Names]) { Reason = $"{node} is lost, and none of its programs acts on that any more", Id = id };
+        return new Happening(at, "lock", $"locks held by clients on {node} were released: {which}", [node, .. freed.Names]) { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
     }
 
     private IEnumerable<Happening> Take(View view, DateTimeOffset at)
@@ -116,7 +116,7 @@ internal sealed class Chronicler
         foreach (var left in lost.GroupBy(_saidGoodbye.Contains))
             yield return new Happening(at, "view", $"{Names.Of([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}", [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
         if (come.Count > 0)
-            yield return new Happening(at, "view", isFirst ? $"{NameOf(_self)} is in the cluster with {Names.Of([.. come.Select(NameOf)])}" : $"{Names.Of([.. come.Select(NameOf)])} {(come.Count == 1 ? "is" : "are")} in the cluster", [.. come.Select(NameOf)]) { Id = $"{id} come", Members = names };
+            yield return new Happening(at, "view", isFirst ? $"{NameOf(_self)} joined the cluster with {Names.Of([.. come.Select(NameOf)])}" : $"{Names.Of([.. come.Select(NameOf)])} {(come.Count == 1 ? "has" : "have")} joined the cluster", [.. come.Select(NameOf)]) { Id = $"{id} come", Members = names };
         _saidGoodbye.ExceptWith(come);
     }
 

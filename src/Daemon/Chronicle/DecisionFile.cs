@@ -6,27 +6,27 @@ using Membership.Links;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>What a node decided and from what, as a file: one JSON object a line, the first one about the file itself.</summary>
-/// <param name="Head">Whose it is.</param>
-/// <param name="Steps">All that is kept, with the time of day in place of the node's own.</param>
+/// <summary>A replayable log of a node's decisions and their inputs. The file has one JSON object per line, and the first line is a header.</summary>
+/// <param name="Head">The header, which identifies the node and its version.</param>
+/// <param name="Steps">All retained steps, with wall-clock times instead of the node's monotonic times.</param>
 internal sealed record DecisionFile(DecisionFileHead Head, IReadOnlyList<DecisionStep> Steps)
 {
-    /// <summary>Raised when earlier versions could not read it.</summary>
+    /// <summary>The file format version. Increment it when older versions could not read the file.</summary>
     private const int Format = 1;
 
     private static readonly byte[] EndOfLine = "\n"u8.ToArray();
 
-    /// <summary>Makes one.</summary>
-    /// <param name="self">Whose it is.</param>
-    /// <param name="steps">By the clock of the ring thread.</param>
-    /// <param name="isCut">The present view had more than is kept.</param>
-    /// <param name="now">By that clock.</param>
-    /// <param name="time">The same instant.</param>
+    /// <summary>Creates a decision log and converts its step times to wall-clock time.</summary>
+    /// <param name="self">The node that made the decisions.</param>
+    /// <param name="steps">The steps, timed by the ring thread's monotonic clock.</param>
+    /// <param name="isCut">True if the current view had more steps than the log retains.</param>
+    /// <param name="now">The current time on the ring thread's clock.</param>
+    /// <param name="time">The wall-clock time that corresponds to <paramref name="now"/>.</param>
     public static DecisionFile Of(NodeId self, IReadOnlyList<DecisionStep> steps, bool isCut, Instant now, DateTimeOffset time) => new(
         new DecisionFileHead(Format, self.Value, DaemonVersion.Text, time) { IsCut = isCut },
         [.. steps.Select(step => step with { At = InstantOf(time - (now - step.At)) })]);
 
-    /// <summary>Writes it.</summary>
+    /// <summary>Serializes the log as UTF-8 JSON lines.</summary>
     public byte[] ToBytes()
     {
         using var stream = new MemoryStream();
@@ -41,25 +41,25 @@ internal sealed record DecisionFile(DecisionFileHead Head, IReadOnlyList<Decisio
         return stream.ToArray();
     }
 
-    /// <summary>Reads what <see cref="ToBytes"/> wrote.</summary>
-    /// <exception cref="InvalidDataException">It is something else, or of a later version.</exception>
+    /// <summary>Parses a log that <see cref="ToBytes"/> produced.</summary>
+    /// <exception cref="InvalidDataException">The bytes are not a decision log, or have a newer format.</exception>
     public static DecisionFile Read(byte[] bytes)
     {
         try
         {
             var lines = Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
             var head = lines.Length > 0 ? JsonSerializer.Deserialize(lines[0], DecisionJson.Default.DecisionFileHead) : null;
-            if (head is null) throw new InvalidDataException("there is nothing in it");
-            if (head.Decisions != Format) throw new InvalidDataException($"it has format {head.Decisions}, and this version reads {Format}");
+            if (head is null) throw new InvalidDataException("the file is empty");
+            if (head.Decisions != Format) throw new InvalidDataException($"the file has format {head.Decisions}, but this version reads only format {Format}");
             return new DecisionFile(head, [.. lines.Skip(1).Select(static (line, index) => ReadStep(line, index + 2))]);
         }
         catch (JsonException wrong)
         {
-            throw new InvalidDataException($"it is no file of decisions ({wrong.Message})", wrong);
+            throw new InvalidDataException($"the file is not a decision log ({wrong.Message})", wrong);
         }
     }
 
-    /// <summary>The time of day of a step.</summary>
+    /// <summary>Converts the time of a step in this file to wall-clock time.</summary>
     public static DateTimeOffset TimeOf(Instant at) => DateTimeOffset.UnixEpoch.AddTicks(at.Nanoseconds / 100);
 
     private static DecisionStep ReadStep(string text, int number)
@@ -74,21 +74,21 @@ internal sealed record DecisionFile(DecisionFileHead Head, IReadOnlyList<Decisio
     private static Instant InstantOf(DateTimeOffset time) => new((time - DateTimeOffset.UnixEpoch).Ticks * 100);
 }
 
-/// <summary>The first line.</summary>
-/// <param name="Decisions">The format.</param>
-/// <param name="Node">Number of the node that decided.</param>
-/// <param name="Version">Of its daemon.</param>
-/// <param name="Written">When.</param>
+/// <summary>The header line of a decision log.</summary>
+/// <param name="Decisions">The file format version.</param>
+/// <param name="Node">The id of the node that made the decisions.</param>
+/// <param name="Version">The version of that node's daemon.</param>
+/// <param name="Written">The time at which the file was written.</param>
 internal sealed record DecisionFileHead(int Decisions, ushort Node, string Version, DateTimeOffset Written)
 {
-    /// <summary>The view in force had more changes than are kept: nothing of it is in the file.</summary>
+    /// <summary>True if the current view had more steps than the log retains. The file then contains no steps from that view.</summary>
     public bool IsCut { get; init; }
 }
 
-/// <summary>Each further line.</summary>
+/// <summary>One step of a decision log. Every line after the header has this form.</summary>
 internal sealed record DecisionLine(DateTimeOffset At, DecisionInput Input, byte[] Bytes, IReadOnlyList<KeyValuePair<string, string>> Decided);
 
-/// <summary>How the lines are written.</summary>
+/// <summary>The JSON serialization settings for decision logs.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(DecisionFileHead))]
 [JsonSerializable(typeof(DecisionLine))]

@@ -3,16 +3,16 @@ using Membership.V1;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>Tells that the cluster goes by changed files, and what they say now.</summary>
+/// <summary>Builds the history entry for a configuration change that has become active.</summary>
 internal static class FileStory
 {
     private const int NamesMax = 4;
     private const int ReasonMax = 1000;
 
-    /// <summary>Null: nothing has changed.</summary>
-    /// <param name="differences">What was in force, and what is.</param>
-    /// <param name="at">Since when.</param>
-    /// <param name="id">The same on all nodes.</param>
+    /// <summary>Creates an entry that lists the changed settings, or returns null if nothing changed.</summary>
+    /// <param name="differences">The differences between the previous and the new active configuration.</param>
+    /// <param name="at">The time at which the change became active.</param>
+    /// <param name="id">The event id, which is the same on all nodes.</param>
     public static Happening? Of(IEnumerable<ConfigurationDifference> differences, DateTimeOffset at, string id)
     {
         var all = differences.ToList();
@@ -20,13 +20,13 @@ internal static class FileStory
         var names = all.Select(static difference => difference.What).Distinct().ToList();
         var others = names.Count - NamesMax;
         var reason = string.Join("; ", all.Select(ConfigurationDifferences.Text));
-        return new Happening(at, "files", $"changed files are in force: {string.Join(", ", names.Take(NamesMax))}{(others > 0 ? $" and {others} more" : "")}", [.. names.Select(AboutWhom).Distinct()])
+        return new Happening(at, "files", $"configuration changed: {string.Join(", ", names.Take(NamesMax))}{(others > 0 ? $" and {others} more" : "")}", [.. names.Select(AboutWhom).Distinct()])
         {
             Reason = reason.Length > ReasonMax ? $"{reason[..ReasonMax]}..." : reason,
             Id = id,
         };
     }
 
-    /// <summary>"n4" of <c>nodes.n4.votes</c>, "web" of <c>resources.web</c>.</summary>
+    /// <summary>Extracts the node or resource name from a setting's path: "n4" from <c>nodes.n4.votes</c>, "web" from <c>resources.web</c>.</summary>
     private static string AboutWhom(string what) => what.Split('.') is [_, var name, ..] ? name : what;
 }

@@ -4,31 +4,31 @@ using Membership.Links;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary><c>membershipd --replay</c>: does this version decide as the one did that wrote the file? Nothing is started, and no cluster is needed.</summary>
+/// <summary>Implements <c>membershipd --replay</c>, which checks that this version makes the same decisions as the version that wrote a decision log. It starts nothing and needs no cluster.</summary>
 internal static class ReplayProgram
 {
-    /// <summary>Returns the exit code: 0 all decisions are the same, 1 one is not.</summary>
+    /// <summary>Replays a decision log and returns the exit code: 0 if all decisions match, 1 if one differs.</summary>
     /// <exception cref="StartException">The file cannot be read.</exception>
     public static int Run(string name, TextWriter output)
     {
         var file = Read(name);
         var decided = file.Steps.Count(static step => step.Decided.Count > 0);
-        if (file.Head.IsCut) output.WriteLine("The view in force had more changes than are kept: what follows is about those before it.");
+        if (file.Head.IsCut) output.WriteLine("The current view had more changes than the log retains. Only earlier views are replayed.");
         if (file.Steps.Count == 0)
         {
-            output.WriteLine($"Node {file.Head.Node} had decided nothing.");
+            output.WriteLine($"The log contains no decisions of node {file.Head.Node}.");
             return ExitCode.Ok;
         }
 
         var difference = Replay(name, file);
         if (difference is null)
         {
-            output.WriteLine($"{decided} decisions of node {file.Head.Node} (version {file.Head.Version}) between {Text(file.Steps[0].At)} and {Text(file.Steps[^1].At)}: this version ({DaemonVersion.Text}) decides the same.");
+            output.WriteLine($"Replayed {decided} decisions of node {file.Head.Node} (version {file.Head.Version}) from {Text(file.Steps[0].At)} to {Text(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }
 
         output.WriteLine($"{Text(difference.At)}, line {difference.Step + 2}, after {difference.After}:");
-        output.WriteLine($"  {difference.Name} was: {difference.Was}");
+        output.WriteLine($"  recorded decision for {difference.Name}: {difference.Was}");
         output.WriteLine($"  this version ({DaemonVersion.Text}) decides: {difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
         return ExitCode.Differs;
     }

@@ -5,35 +5,35 @@ using Membership.Links;
 
 namespace Membership.Daemon.Chronicle;
 
-/// <summary>Tells where services are when a daemon comes to know it, where they go, and what made them go. One caller at a time.</summary>
-/// <param name="current">Knows how long a silent node is waited for.</param>
-/// <param name="withNames">Puts names for the numbers of nodes into a sentence.</param>
-/// <param name="absence">Why a node is not in the cluster; null: it is.</param>
-/// <param name="told">By name what an earlier daemon told last of a service: its id.</param>
+/// <summary>Builds history entries for resources: their initial location, each move or state change, and its cause. Not thread-safe.</summary>
+/// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
+/// <param name="withNames">Replaces node ids in a message with node names.</param>
+/// <param name="absence">Returns how a node left the cluster, or null if it is a member.</param>
+/// <param name="told">The id of the last entry that an earlier daemon run recorded for each resource, by resource name.</param>
 internal sealed class ServiceStory(CurrentConfiguration current, Func<string, string> withNames, Func<NodeId, ServiceStory.Gone?> absence, IReadOnlyDictionary<string, string> told)
 {
     private readonly Dictionary<string, Service> _services = new(StringComparer.Ordinal);
     private IReadOnlyList<ResourceSpec> _specs = [];
-    private ulong _section;   // 0: nothing is known yet
+    private ulong _section;   // digest of the active resources section; 0 until the first state arrives
 
-    /// <summary>How a node went.</summary>
+    /// <summary>How a node left the cluster.</summary>
     internal enum Gone
     {
-        /// <summary>Without a word.</summary>
+        /// <summary>The node disappeared without notice.</summary>
         Lost,
 
-        /// <summary>It said goodbye.</summary>
+        /// <summary>The node announced that it was leaving.</summary>
         Left,
     }
 
-    /// <summary>A service as it was told last.</summary>
-    /// <param name="State">In which state.</param>
-    /// <param name="Owner">Where.</param>
-    /// <param name="Served">Since when nobody serves it; null: somebody does.</param>
-    /// <param name="Failures">How often it had failed there.</param>
+    /// <summary>The last recorded state of a resource.</summary>
+    /// <param name="State">The resource's state.</param>
+    /// <param name="Owner">The node that owned the resource.</param>
+    /// <param name="Served">The start of the current downtime, or null if the resource is running.</param>
+    /// <param name="Failures">The resource's failure count on the owner node.</param>
     private sealed record Service(ResourceState State, NodeId? Owner, DateTimeOffset? Served, int Failures);
 
-    /// <summary>The resources are like this now.</summary>
+    /// <summary>Returns the history entries for everything that changed since the previous resource state.</summary>
     public IEnumerable<Happening> Take(FailoverState state, DateTimeOffset at)
     {
         if (Files(state, at) is { } files) yield return files;
@@ -45,7 +45,7 @@ internal sealed class ServiceStory(CurrentConfiguration current, Func<string, st
         foreach (var gone in _services.Keys.Except(state.Resources.Select(static resource => resource.Spec.Name)).ToList())
         {
             _services.Remove(gone);
-            yield return new Happening(at, "resource", $"{gone} has ended: the files do not have it any more", [gone]) { Id = string.Create(CultureInfo.InvariantCulture, $"{gone} removed {state.Section:x16}") };
+            yield return new Happening(at, "resource", $"{gone} was stopped and removed: it is no longer in the configuration", [gone]) { Id = string.Create(CultureInfo.InvariantCulture, $"{gone} removed {state.Section:x16}") };
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class ServiceStory(CurrentConfiguration current, Func<string, st
         var name = resource.Spec.Name;
         var isServed = resource.State == ResourceState.Running;
         var before = _services.GetValueOrDefault(name);
-        if (resource.State is ResourceState.Starting or ResourceState.Stopping || resource is { State: ResourceState.Blocked, NeedsOperator: false })   // it is on its way
+        if (resource.State is ResourceState.Starting or ResourceState.Stopping || resource is { State: ResourceState.Blocked, NeedsOperator: false })   // a transient state gets no entry
         {
             if (before is { Served: null }) _services[name] = before with { Served = at - SilenceBefore(before.Owner) };
             return null;
@@ -75,10 +75,10 @@ internal sealed class ServiceStory(CurrentConfiguration current, Func<string, st
         if (before is null && told.GetValueOrDefault(name) == id) return null;
         var text = resource.State switch
         {
-            ResourceState.Running => $"{name} runs on {NameOf(resource.Owner!.Value)}{(before?.Owner is { } from && from != resource.Owner ? $", before that on {NameOf(from)}" : "")}",   // what runs has an owner
+            ResourceState.Running => $"{name} is running on {NameOf(resource.Owner!.Value)}{(before?.Owner is { } from && from != resource.Owner ? $", moved from {NameOf(from)}" : "")}",   // not null: a running resource has an owner
             ResourceState.Stopped => $"{name} is stopped",
-            ResourceState.Unknown => $"nobody knows whether {name} runs",
-            _ => $"{name} runs nowhere",
+            ResourceState.Unknown => $"the state of {name} is unknown",
+            _ => $"{name} is not running on any node",
         };
         return new Happening(at, "resource", text, [name, .. new[] { before?.Owner, resource.Owner }.OfType<NodeId>().Distinct().Select(NameOf)])
         {
@@ -89,7 +89,7 @@ internal sealed class ServiceStory(CurrentConfiguration current, Func<string, st
         };
     }
 
-    /// <summary>The rule gives a reason for where a service is. This is what happened to it where it was.</summary>
+    /// <summary>Describes what happened to a resource on its previous node. The placement reason explains only its new location.</summary>
     private string Cause(ResourceStatus resource, Service? before, FailoverState state)
     {
         if (before?.Owner is not { } from) return "";
@@ -102,7 +102,7 @@ internal sealed class ServiceStory(CurrentConfiguration current, Func<string, st
 
     private static int FailuresOn(ResourceStatus resource, NodeId? node) => resource.Failures.Where(failure => failure.Key == node).Sum(static failure => failure.Value.Count);
 
-    /// <summary>A lost node had been silent for a while before it counted as lost.</summary>
+    /// <summary>Returns the failure detection time if the owner was lost, otherwise zero. A lost node was already unreachable for that long before it was declared lost.</summary>
     private TimeSpan SilenceBefore(NodeId? owner) => owner is { } node && absence(node) == Gone.Lost ? current.Value.Timing.LinkDown : TimeSpan.Zero;
 
     private string NameOf(NodeId node) => current.NameOrNumberOf(node);

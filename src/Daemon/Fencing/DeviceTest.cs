@@ -6,12 +6,12 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Has the power devices of a machine asked because an operator wants to know, and lets all members hear what they said: a device that answers again is no problem any more.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="devices">Has the keeper of this machine ask them.</param>
+/// <summary>Queries a node's fence devices at an operator's request and shares the result with all members. A successful test therefore clears an earlier device problem.</summary>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="devices">Queries fence devices through the local keeper.</param>
 internal sealed class DeviceTest(RingHost host, KeeperPower devices)
 {
-    /// <summary>Takes as long as the devices may.</summary>
+    /// <summary>Queries the power state of a node. Can take as long as the devices' timeout.</summary>
     public async Task<PowerReport> RunAsync(NodeConfiguration machine, CancellationToken cancellationToken)
     {
         var report = await devices.AskAsync(machine, PowerAction.Status, cancellationToken);

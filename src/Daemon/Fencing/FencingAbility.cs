@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>The power of machines.</summary>
-/// <param name="node">This one.</param>
-/// <param name="feed">What the ring thread says about resources and machines.</param>
-/// <param name="operations">What operators ask for.</param>
+/// <summary>Sets up the daemon's fencing components: the fencing API, the fencing history and the monitor for blocked locks.</summary>
+/// <param name="node">The local node.</param>
+/// <param name="feed">Provides the resource and fencing state from the ring thread.</param>
+/// <param name="operations">Submits operator commands to the cluster.</param>
 internal sealed class FencingAbility(NodeHere node, ResourceFeed feed, ResourceOperations operations) : IAbility
 {
     private readonly FencingHistory _history = new(node.StateDirectory, node.Current.NameOrNumberOf, node.Sentences.WithNames, node.Counters.DiskError, TimeProvider.System);

@@ -10,27 +10,27 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>FencingService of proto/membership/v1/fencing.proto.</summary>
-/// <param name="self">This node.</param>
-/// <param name="operations">Orders what operators say.</param>
-/// <param name="configuration">Knows the nodes and their devices.</param>
-/// <param name="states">Tell when something has changed.</param>
-/// <param name="verdicts">Know by which rules the cluster goes.</param>
-/// <param name="machines">Shows them.</param>
-/// <param name="test">Asks devices.</param>
-/// <param name="history">What was switched off.</param>
-/// <param name="time">Measures how long devices take.</param>
+/// <summary>Implements FencingService from proto/membership/v1/fencing.proto.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="operations">Submits operator commands through the ring.</param>
+/// <param name="configuration">The active configuration, which lists the nodes and their fence devices.</param>
+/// <param name="states">Signals changes of the resource and fencing state.</param>
+/// <param name="verdicts">Provides the quorum state, including the cluster protocol version.</param>
+/// <param name="machines">Converts the fencing state to protobuf messages.</param>
+/// <param name="test">Tests fence devices.</param>
+/// <param name="history">The record of past fencing operations.</param>
+/// <param name="time">The clock that measures the response time of fence devices.</param>
 internal sealed class FencingApi(
     NodeId self, ResourceOperations operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory verdicts, ProtoMachines machines, DeviceTest test, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
 {
-    /// <summary>Watches open at a time.</summary>
+    /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
 
-    /// <summary>Tests under way at a time: some devices speak to one at a time only.</summary>
+    /// <summary>The maximum number of concurrent device tests. Some fence devices accept only one session at a time.</summary>
     public const int TestsMax = 16;
 
-    private readonly StreamGate _watches = new(WatchesMax, "machines are watched by");
-    private readonly StreamGate _tests = new(TestsMax, "power devices are tested by");
+    private readonly StreamGate _watches = new(WatchesMax, "the fencing state is being watched by");
+    private readonly StreamGate _tests = new(TestsMax, "fence devices are being tested by");
 
     public override Task<Proto.GetMachinesResponse> GetMachines(Proto.GetMachinesRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetMachinesResponse { Table = machines.Of(operations.Current) });
@@ -66,20 +66,20 @@ internal sealed class FencingApi(
     {
         var machine = Find(request.Node);
         if (machine.Id == self && !request.On)
-            throw RichError.Of(StatusCode.FailedPrecondition, "OWN_MACHINE", $"this daemon runs on {machine.Name} itself, and could not tell how that ends: ask the daemon of another node.").ToException();
+            throw RichError.Of(StatusCode.FailedPrecondition, "OWN_MACHINE", $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.").ToException();
         if (verdicts.Current?.State is { IsQuorate: true, RulesNumber: < PowerPlan.FirstRules })
-            throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still goes by the rules of a version that switches no machine off. `mbr status` says which nodes to upgrade.").ToException();
+            throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.").ToException();
         if (operations.Current.State is { IsPrimary: true } state && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
-            throw machine.Fence.Count == 0 ? NoDevice(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that could speak to the power devices of {machine.Name}.").ToException();
-        var after = await operations.SayAsync(new Operation.SwitchPower(machine.Id, request.On), "much may have changed before there is quorum", context.CancellationToken);
+            throw machine.Fence.Count == 0 ? NoDevice(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
+        var after = await operations.SayAsync(new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
         return new Proto.SwitchMachineResponse { Table = machines.Of(after) };
     }
 
     public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Events.Reverse().Select(static shot => shot.ToProto()) } });
 
-    private NodeConfiguration Find(uint number) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, number))!;   // it was just found there
+    private NodeConfiguration Find(uint number) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, number))!;   // not null: FindNode throws for an unknown node
 
     private static RpcException NoDevice(NodeConfiguration machine) =>
-        RichError.Of(StatusCode.FailedPrecondition, "NO_DEVICE", $"no power device of {machine.Name} is configured: name one with `fence` at this node in the file.").ToException();
+        RichError.Of(StatusCode.FailedPrecondition, "NO_DEVICE", $"no fence device is configured for {machine.Name}. Add `fence` to that node in the configuration file.").ToException();
 }

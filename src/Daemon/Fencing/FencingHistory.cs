@@ -6,34 +6,35 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Which machines were switched off, by whom and why, in the state directory. It follows from the order, so that all nodes tell the same; one that was away has only what it heard when it came back.</summary>
+/// <summary>Records in the state directory which nodes were fenced, by which node and why.</summary>
+/// <remarks>The records derive from the replicated state, so all nodes have the same history. A node that was absent has only what it learned when it rejoined.</remarks>
 /// <param name="directory">The state directory.</param>
-/// <param name="nameOf">The name of a node.</param>
-/// <param name="withNames">Puts names into sentences of the core.</param>
-/// <param name="failed">Told of a write that failed.</param>
-/// <param name="time">Says when.</param>
+/// <param name="nameOf">Returns the name of a node.</param>
+/// <param name="withNames">Replaces node ids in a message with node names.</param>
+/// <param name="failed">Called when a read or write of the file fails.</param>
+/// <param name="time">The clock for timestamps.</param>
 internal sealed class FencingHistory(string directory, Func<NodeId, string> nameOf, Func<string, string> withNames, Action failed, TimeProvider time)
 {
-    /// <summary>Name of the file.</summary>
+    /// <summary>The name of the history file in the state directory.</summary>
     public const string Name = "fencing-history";
 
-    /// <summary>The oldest are forgotten.</summary>
+    /// <summary>The maximum number of records. The oldest are dropped first.</summary>
     public const int EventsMax = 256;
 
-    /// <summary>A file that is longer is none of this class.</summary>
+    /// <summary>The maximum file size in bytes. A larger file was not written by this class and is ignored.</summary>
     private const int BytesMax = 4 * 1024 * 1024;
 
-    /// <summary>The core forgets after so long that a machine was switched off.</summary>
+    /// <summary>How long the replicated state retains a fencing operation.</summary>
     private static readonly TimeSpan KnownFor = TimeSpan.FromHours(1);
 
-    private List<SwitchedOff> _events = [];   // what is in it is never changed
+    private List<SwitchedOff> _events = [];   // copy-on-write: a published list is never modified
 
-    /// <summary>The latest last.</summary>
+    /// <summary>The recorded fencing operations, oldest first.</summary>
     public IReadOnlyList<SwitchedOff> Events => Volatile.Read(ref _events);
 
     private string Path => System.IO.Path.Combine(directory, Name);
 
-    /// <summary>Takes in what an earlier daemon has left. Lines that make no sense are passed over.</summary>
+    /// <summary>Loads the records that an earlier daemon run wrote. Invalid lines are skipped.</summary>
     public void Read()
     {
         try
@@ -46,10 +47,10 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
         }
     }
 
-    /// <summary>Looks at each state of the resources in turn, until cancelled.</summary>
+    /// <summary>Updates the history from each new resource state until cancelled.</summary>
     public Task RunAsync(ResourceHistory states, CancellationToken cancellationToken) => states.FollowAsync(Take, cancellationToken);
 
-    /// <summary>Notes what has begun, and how it ended.</summary>
+    /// <summary>Records fencing operations that have started, and the outcomes of those that have finished.</summary>
     public void Take(FailoverState state)
     {
         if (!state.IsPrimary) return;
@@ -72,9 +73,9 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
 
     private SwitchedOff New(MachineState machine, Place place, string by, string why, string outcome) => new(time.GetUtcNow(), nameOf(machine.Node), by, why, outcome, place.Era, place.Step);
 
-    /// <summary>Only of the last one the core knows how it ended.</summary>
+    /// <summary>Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.</summary>
     private string OutcomeOf(MachineState machine, Place place) =>
-        machine.Shots[^1] == place && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "nobody has told this node how it ended";
+        machine.Shots[^1] == place && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "this node did not receive the result";
 
     private string OutcomeOf(FailoverState state, SwitchedOff open)
     {
@@ -83,17 +84,17 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
             if (machine.Shots.Where(open.IsAt).Cast<Place?>().FirstOrDefault() is { } place) return OutcomeOf(machine, place);
         }
 
-        return time.GetUtcNow() - open.At < KnownFor ? "it was left alone: it came back before that, or nobody wanted it off any more" : "nobody has told this node how it ended";
+        return time.GetUtcNow() - open.At < KnownFor ? "cancelled: the node rejoined first, or fencing was no longer required" : "this node did not receive the result"; 
     }
 
-    /// <summary>What needed the machine to be off when that was decided.</summary>
+    /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>
     private static string WhyOf(FailoverState state, MachineState machine)
     {
-        if (machine.IsWantedOff) return "an operator wanted it off";
+        if (machine.IsWantedOff) return "requested by an operator";
         var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping).Select(static resource => resource.Spec.Name).ToList();
-        if (stuck.Count > 0) return $"{Names.Of(stuck)} did not end there";
+        if (stuck.Count > 0) return $"{Names.Of(stuck)} failed to stop on the node";
         var waiting = state.Resources.Where(resource => resource.LostWith == machine.Node && resource.Spec.Exclusive).Select(static resource => resource.Spec.Name).ToList();
-        return waiting.Count > 0 ? $"it was missing, and {Names.Of(waiting)} could start elsewhere only when it was off" : "it was missing, and may have had what somebody else waited for";
+        return waiting.Count > 0 ? $"the node was missing, and {Names.Of(waiting)} could not start elsewhere until it was fenced" : "the node was missing and may have held something that another node was waiting for";
     }
 
     private static SwitchedOff? Parse(string line)
@@ -104,7 +105,7 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
         }
         catch (JsonException)
         {
-            return null;   // cut off by a full disk, or written by hand
+            return null;   // the line was truncated by a full disk or edited by hand
         }
     }
 

@@ -4,19 +4,19 @@ using Membership.Links;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Tells the node when somebody has waited for long for a lock that only a missing machine can have, where the file wants machines to be switched off for that.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="self">This node.</param>
-/// <param name="configuration">In force.</param>
-/// <param name="time">Paces the looks.</param>
+/// <summary>Notifies the node when a local client has waited a long time for a lock that only a missing node can hold. Active only if the configuration enables fencing for locks.</summary>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="self">The id of the local node.</param>
+/// <param name="configuration">The active configuration.</param>
+/// <param name="time">The clock that schedules the scans.</param>
 internal sealed class LockWaitWatch(RingHost host, NodeId self, CurrentConfiguration configuration, TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
-    /// <summary>Locks that are looked at in one turn of the ring thread: there may be two million.</summary>
+    /// <summary>The maximum number of locks scanned in one turn of the ring thread. The table can hold two million locks.</summary>
     private const int PageMax = 2000;
 
-    /// <summary>Looks again and again, until cancelled.</summary>
+    /// <summary>Scans the lock table periodically until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -33,11 +33,11 @@ internal sealed class LockWaitWatch(RingHost host, NodeId self, CurrentConfigura
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 
-    /// <summary>While nobody outside the view can have a lock there is nothing to look for.</summary>
+    /// <summary>Scans all locks page by page and returns true if a client has waited too long. Skips the scan if no node outside the view can hold a lock.</summary>
     private async Task<bool> LookAsync(LongWaits waits, CancellationToken cancellationToken)
     {
         var last = "";
@@ -49,7 +49,7 @@ internal sealed class LockWaitWatch(RingHost host, NodeId self, CurrentConfigura
         }
     }
 
-    /// <summary>Null for the name: all were seen.</summary>
+    /// <summary>Scans one page of locks. Returns the last name scanned, or null and the result once the scan is complete.</summary>
     private static (string? Last, bool IsLong) Look(RingView ring, LongWaits waits, string after)
     {
         var locks = ring.Node.Locks;

@@ -8,14 +8,14 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>The power of machines as the API shows it: nodes by their names in every sentence, and nothing secret of their devices.</summary>
-/// <param name="configuration">Has the nodes and their devices.</param>
-/// <param name="names">Puts names into sentences of the cores.</param>
-/// <param name="verdicts">Know who is a member.</param>
-/// <param name="sinceAnswer">Since the devices of a machine last answered this one; null: they never have.</param>
+/// <summary>Converts the fencing state of the nodes to API messages. Node ids in messages are replaced with names, and device secrets are omitted.</summary>
+/// <param name="configuration">The active configuration, which lists the nodes and their fence devices.</param>
+/// <param name="names">Replaces node ids in a message with node names.</param>
+/// <param name="verdicts">Provides the quorum state, which lists the current members.</param>
+/// <param name="sinceAnswer">Returns the time since a node's fence devices last responded to this node, or null if they never have.</param>
 internal sealed class ProtoMachines(CurrentConfiguration configuration, ProtoQuorum names, QuorumHistory verdicts, Func<string, TimeSpan?> sinceAnswer)
 {
-    // What agents call the place of a device, and of a machine at it; the present name first.
+    // The fence agent parameters for a device's address and for the outlet of a node. The current parameter name comes before its older aliases.
     private static readonly string[] Addresses = ["ip", "ipaddr", "devicename"];
     private static readonly string[] Outlets = ["plug", "port"];
 
@@ -69,17 +69,17 @@ internal sealed class ProtoMachines(CurrentConfiguration configuration, ProtoQuo
 
     private bool IsPresent(NodeId node) => verdicts.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
-    /// <summary>What happens to it; empty: nothing.</summary>
+    /// <summary>Describes the fencing state of a node for the operator. Returns an empty string if there is nothing to report.</summary>
     private static string Sentence(Proto.MachineState state, MachineState machine, string name) => state switch
     {
-        Proto.MachineState.SwitchingOff => $"node {machine.Shooter} is switching it off",
-        Proto.MachineState.GoingOff => "an operator wants it off, and what runs there moves away first",
-        Proto.MachineState.ComingBack => "the cluster switched it off, and switches it on again",
-        Proto.MachineState.Starting => "it has power again, and its daemon is awaited",
-        Proto.MachineState.Off => machine.IsWantedOff || machine.Means.Count > 0 ? $"it stays off until it is switched on: mbr fence on {name}" : "an operator vouches that it is off",
-        Proto.MachineState.Missing when machine.NeedsOperator => $"something waits until it is certainly off, and nothing says so: look at it. Only when it is off: mbr node confirm-down {name}",
-        Proto.MachineState.Missing when machine.IsAwaited => "something waits until it is certainly off, and the cluster sees to that",
-        Proto.MachineState.Missing => "nobody knows whether it is on, and nothing waits for it",
+        Proto.MachineState.SwitchingOff => $"being fenced by node {machine.Shooter}",
+        Proto.MachineState.GoingOff => "an operator requested fencing; its resources are moving away first",
+        Proto.MachineState.ComingBack => "fenced by the cluster, which will power it on again",
+        Proto.MachineState.Starting => "powered on again; waiting for its daemon to join",
+        Proto.MachineState.Off => machine.IsWantedOff || machine.Means.Count > 0 ? $"stays off until you power it on: mbr fence on {name}" : "an operator confirmed that it is down",
+        Proto.MachineState.Missing when machine.NeedsOperator => $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: mbr node confirm-down {name}",
+        Proto.MachineState.Missing when machine.IsAwaited => "recovery is waiting for the cluster to fence this node",
+        Proto.MachineState.Missing => "power state unknown; nothing is waiting for this node to be fenced",
         _ => "",
     };
 }

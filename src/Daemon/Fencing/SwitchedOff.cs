@@ -4,13 +4,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>A machine was switched off, or should have been. One line of the file <see cref="FencingHistory"/>.</summary>
-/// <param name="At">When this node saw it begin.</param>
-/// <param name="Machine">Its name, as it was then.</param>
-/// <param name="By">The node whose keeper did it; empty: this node has only heard of it later.</param>
-/// <param name="Why">A sentence.</param>
-/// <param name="Outcome">A sentence; empty: it is not known yet.</param>
-/// <param name="Era">With <paramref name="Place"/>: where in the order it was decided.</param>
+/// <summary>A completed or attempted fencing operation, stored as one line of the <see cref="FencingHistory"/> file.</summary>
+/// <param name="At">The time at which this node saw the operation start.</param>
+/// <param name="Machine">The name that the target node had at that time.</param>
+/// <param name="By">The node whose keeper executed the operation, or empty if this node learned of the operation only afterwards.</param>
+/// <param name="Why">A description of why the node was fenced.</param>
+/// <param name="Outcome">A description of the result, or empty if the result is not known yet.</param>
+/// <param name="Era">The era (epoch of the replicated state) of the decision. With <paramref name="Place"/> it forms the decision's log position.</param>
 /// <param name="Place">The step within the era.</param>
 internal sealed record SwitchedOff(DateTimeOffset At, string Machine, string By, string Why, string Outcome, ulong Era, ulong Place)
 {
@@ -19,7 +19,7 @@ internal sealed record SwitchedOff(DateTimeOffset At, string Machine, string By,
     public Proto.SwitchedOff ToProto() => new() { UnixMs = At.ToUnixTimeMilliseconds(), Machine = Machine, By = By, Why = Why, Outcome = Outcome, Era = Era, Place = Place };
 }
 
-/// <summary>How the lines are written.</summary>
+/// <summary>The JSON serialization settings for the fencing history file.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(SwitchedOff))]
 internal sealed partial class SwitchedOffJson : JsonSerializerContext;

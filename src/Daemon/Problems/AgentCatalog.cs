@@ -2,22 +2,22 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>The metadata of the configured fence agents. It is read in the background, so that no status waits for an agent.</summary>
-/// <param name="ask">Runs one agent for its metadata, with a time limit.</param>
-/// <param name="time">Tells when an answer is old.</param>
+/// <summary>Caches the metadata of the configured fence agents. The metadata is read in the background, so that status requests never wait for an agent.</summary>
+/// <param name="ask">Runs one agent to get its metadata, with a timeout.</param>
+/// <param name="time">The clock that determines when a cached result expires.</param>
 internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProvider time)
 {
-    /// <summary>An agent may be upgraded while the daemon runs.</summary>
+    /// <summary>The interval at which metadata is refreshed, because an agent may be upgraded while the daemon runs.</summary>
     public static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
-    /// <summary>An agent that is missing or failed may be installed or repaired.</summary>
+    /// <summary>The delay before a missing or failed agent is queried again, because it may have been installed or repaired.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (Task<AgentAnswer> Task, long At)> _queries = new(StringComparer.Ordinal);
     private readonly Dictionary<string, AgentAnswer> _answers = new(StringComparer.Ordinal);
 
-    /// <summary>How many agents have answered their latest query. A change means that <see cref="Take"/> has news.</summary>
+    /// <summary>The number of agents whose latest query has completed. When it changes, <see cref="Take"/> has new results.</summary>
     public int Answered
     {
         get
@@ -26,7 +26,7 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
         }
     }
 
-    /// <summary>The answers so far; starts the queries that are due. Rethrows the exception of a query that failed.</summary>
+    /// <summary>Returns the results so far and starts the queries that are due. Rethrows the exception of a failed query.</summary>
     public IReadOnlyDictionary<string, AgentAnswer> Take(ClusterConfiguration configuration)
     {
         var agents = configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level)
@@ -38,7 +38,7 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
                 if (!_queries.TryGetValue(agent, out var query)) _queries[agent] = query = (ask(agent), time.GetTimestamp());
                 if (!query.Task.IsCompleted) continue;
                 var answer = query.Task.GetAwaiter().GetResult();
-                // One failure, such as a timeout under load, does not erase what the agent has declared.
+                // A single failure, such as a timeout under load, does not discard metadata that the agent returned earlier.
                 if (answer.Metadata is not null || !_answers.ContainsKey(agent)) _answers[agent] = answer;
                 if (time.GetElapsedTime(query.At) >= (answer.Metadata is null ? RetryAfter : RefreshAfter))
                     _queries[agent] = (ask(agent), time.GetTimestamp());

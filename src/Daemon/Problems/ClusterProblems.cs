@@ -3,16 +3,16 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Judges in what the members differ: clocks, versions and files.</summary>
+/// <summary>Detects differences between the members: clock skew, mixed versions and mismatched configuration files.</summary>
 internal static class ClusterProblems
 {
-    /// <summary>Clocks further apart are told. What members say of theirs is on its way for less than a second.</summary>
+    /// <summary>The largest clock skew that is not reported. A member's timestamp is in transit for less than a second, so the measurement is accurate enough.</summary>
     public static readonly TimeSpan ClockMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>The problems of this kind.</summary>
+    /// <summary>Returns the clock, version and configuration problems.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts) => [.. Clocks(facts), .. Versions(facts), .. Files(facts)];
 
-    /// <summary>Of three or more the one that is far from the middle is wrong, of two nobody knows which.</summary>
+    /// <summary>Detects clock skew. With three or more nodes, it blames each clock that is far from the median. With two, it reports the pair, because either could be wrong.</summary>
     private static IEnumerable<Problem> Clocks(ProblemFacts facts)
     {
         List<(string Name, TimeSpan Ahead)> clocks = [(facts.Self.Name, TimeSpan.Zero), .. facts.Clocks.Select(clock => (facts.NameOf(clock.Key), clock.Value))];
@@ -20,28 +20,28 @@ internal static class ClusterProblems
         if (clocks.Count == 2)
         {
             var apart = clocks[1].Ahead - clocks[0].Ahead;
-            if (apart > ClockMax) yield return Clock(Names.Pair(clocks[0].Name, clocks[1].Name), $"The clock of {clocks[1].Name} is {Long(apart)} ahead of the clock of {clocks[0].Name}.", "both");
+            if (apart > ClockMax) yield return Clock(Names.Pair(clocks[0].Name, clocks[1].Name), $"The clock of {clocks[1].Name} is {Long(apart)} ahead of the clock of {clocks[0].Name}.", "both nodes");
             yield break;
         }
 
         var middle = clocks[clocks.Count / 2].Ahead;
         foreach (var (name, ahead) in clocks)
         {
-            if ((ahead - middle).Duration() > ClockMax) yield return Clock(name, $"The clock of {name} is {Long((ahead - middle).Duration())} {(ahead > middle ? "ahead of" : "behind")} those of the other nodes.", name);
+            if ((ahead - middle).Duration() > ClockMax) yield return Clock(name, $"The clock of {name} is {Long((ahead - middle).Duration())} {(ahead > middle ? "ahead of" : "behind")} the other nodes' clocks.", name);
         }
     }
 
-    private static Problem Clock(string about, string text, string where) => new(ProblemKind.Clock, about, text, $"Look at the time service on {where}: timedatectl. Certificates and logs go by this clock; leases and elections do not.");
+    private static Problem Clock(string about, string text, string where) => new(ProblemKind.Clock, about, text, $"Check time synchronization (NTP) on {where}: timedatectl. Clock skew affects certificates and logs, but not leases or elections.");
 
     private static string Long(TimeSpan time) => time.TotalHours >= 2 ? Whole(time.TotalHours, "hours") : time.TotalMinutes >= 2 ? Whole(time.TotalMinutes, "minutes") : Whole(time.TotalSeconds, "seconds");
 
     private static string Whole(double count, string unit) => string.Create(CultureInfo.InvariantCulture, $"{(long)count} {unit}");
 
-    /// <summary>Every member knows it from the order; who told the others would tell what is over by then.</summary>
+    /// <summary>Reports a pending configuration change. Each member derives it from the replicated state; a report sent to the other members would be outdated on arrival.</summary>
     private static IEnumerable<Problem> Files(ProblemFacts facts)
     {
         if (facts.Ring is { ConfigurationWaits.Length: > 0 } ring && facts.Quorum?.IsQuorate == true)
-            yield return new Problem(ProblemKind.Configuration, facts.Configuration.Cluster, $"Configuration: {facts.Sentences.WithNames(ring.ConfigurationWaits)}.", "See what differs.") { Command = "mbr config diff" };
+            yield return new Problem(ProblemKind.Configuration, facts.Configuration.Cluster, $"Configuration: {facts.Sentences.WithNames(ring.ConfigurationWaits)}.", "Compare the nodes' configuration files.") { Command = "mbr config diff" };
     }
 
     private static IEnumerable<Problem> Versions(ProblemFacts facts)
@@ -50,6 +50,6 @@ internal static class ClusterProblems
         var known = ring.Peers.Where(static peer => peer.State is PeerState.Reachable && peer.ProductVersion.Length > 0).Select(peer => (Name: facts.NameOf(peer.Node), Version: peer.ProductVersion))
             .Append((Name: facts.Self.Name, Version: DaemonVersion.Text)).GroupBy(static each => each.Version, static each => each.Name).OrderBy(static each => each.Key, StringComparer.Ordinal).ToList();
         if (known.Count > 1)
-            yield return new Problem(ProblemKind.Versions, facts.Configuration.Cluster, $"The nodes run different versions: {string.Join("; ", known.Select(static each => $"{Names.Of([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.", "Finish the upgrade.");
+            yield return new Problem(ProblemKind.Versions, facts.Configuration.Cluster, $"The nodes run different versions: {string.Join("; ", known.Select(static each => $"{Names.Of([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.", "Finish the rolling upgrade.");
     }
 }

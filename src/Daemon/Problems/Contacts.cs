@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Who has contact with whom both ways, as far as this node can tell: by its own ears, and by the word of those that it hears. Positions are those of the configuration.</summary>
+/// <summary>The two-way connectivity between nodes, based on this node's own links and on the reports of the peers that it receives from. Nodes are identified by their position in the configuration.</summary>
 internal sealed class Contacts
 {
     private readonly Dictionary<int, NodeSet> _rows = [];
@@ -11,7 +11,7 @@ internal sealed class Contacts
     public Contacts(RingSnapshot ring, NodeId self)
     {
         var table = ring.Configuration.Table;
-        if (!table.TryPosition(self, out var own)) return;   // taken out of the configuration: it has no peers
+        if (!table.TryPosition(self, out var own)) return;   // this node was removed from the configuration, so it has no peers
         _rows[own] = ring.Reachable;
         foreach (var peer in ring.Peers)
         {
@@ -28,16 +28,16 @@ internal sealed class Contacts
         }
     }
 
-    /// <summary>This node, those that it hears, and those with whom they have contact.</summary>
+    /// <summary>The nodes known to be running: this node, the peers that it receives from, and the nodes that those peers are connected to.</summary>
     public NodeSet Alive { get; }
 
-    /// <summary>Pairs of nodes that are alive and have no contact with each other.</summary>
+    /// <summary>The pairs of running nodes that have no two-way connectivity.</summary>
     public List<(int Left, int Right)> Cut { get; } = [];
 
-    /// <summary>Somebody who is heard, and who says that it hears nobody: its own cable, switch or firewall, not those of all others.</summary>
+    /// <summary>Returns true if a node reports that it receives from no other node. That points to its own cable, switch or firewall rather than to those of all its peers.</summary>
     public bool IsDeaf(int position) => Alive.Count > 2 && _rows.TryGetValue(position, out var row) && row.Without(position).IsEmpty;
 
-    /// <summary>Somebody who has contact with both; null: nobody.</summary>
+    /// <summary>Returns a node that is connected to both given nodes, or null if there is none.</summary>
     public int? Between(int left, int right)
     {
         foreach (var third in Alive)

@@ -4,10 +4,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Judges whether a machine that fails can be switched off, and which ones were.</summary>
+/// <summary>Detects nodes that could not be fenced if they failed, and reports nodes that are being fenced or were fenced.</summary>
 internal static class FenceProblems
 {
-    /// <summary>The problems of this kind.</summary>
+    /// <summary>Returns the fencing and watchdog problems.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts)
     {
         if (Watchdog(facts) is { } watchdog) yield return watchdog;
@@ -18,12 +18,13 @@ internal static class FenceProblems
             var name = facts.NameOf(machine.Node);
             if (Device(facts, machine, name) is { } device) yield return device;
             if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
-                yield return new Problem(ProblemKind.FenceLimit, name, $"The cluster has switched {name} off, or tried to, {machine.Shots.Count} times within an hour, and does not do so again by itself.", "See why it fails each time it comes back, before it takes part again.") { Command = "mbr fence history" };
+                yield return new Problem(ProblemKind.FenceLimit, name, $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.", "Find out why the node fails each time it comes back, before you let it rejoin.") { Command = "mbr fence history" };
             if (Going(facts, state, machine, name) is { } going) yield return going;
         }
     }
 
-    /// <summary>Known before it is needed. Of a machine that is gone its management board is often gone too: what waits for that says so.</summary>
+    /// <summary>Reports unresponsive fence devices before they are needed.</summary>
+    /// <remarks>A missing node is skipped unless it is being powered on: its BMC is often down too, and the resources that wait for it report that.</remarks>
     private static Problem? Device(ProblemFacts facts, MachineState machine, string name)
     {
         if (IsMissing(facts, machine.Node)) return machine.IsStarting ? SomeFaulty(facts, machine, name) : null;
@@ -32,12 +33,12 @@ internal static class FenceProblems
         var first = facts.NameOf(silent[0].Key);
         var others = Names.Of([.. silent.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
-            ProblemKind.FenceDevice, name, $"The power devices of {name} do not answer {others}: {facts.Sentences.WithNames(silent[0].Value.Reason).TrimEnd('.')}.",
-            $"Mend that before {name} fails: what must never run twice would wait for somebody to look. Then ask them again.")
+            ProblemKind.FenceDevice, name, $"The fence devices of {name} do not respond to {others}: {facts.Sentences.WithNames(silent[0].Value.Reason).TrimEnd('.')}.",
+            $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator confirms that it is down.")
         { Command = $"mbr fence test {name}", On = first };
     }
 
-    /// <summary>One of several devices is faulty, which only the node that queried them knows. A result from before a reload is ignored.</summary>
+    /// <summary>Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a reload is ignored.</summary>
     private static Problem? SomeFaulty(ProblemFacts facts, MachineState machine, string name)
     {
         var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
@@ -51,20 +52,20 @@ internal static class FenceProblems
 
     private static Problem? Going(ProblemFacts facts, FailoverState state, MachineState machine, string name)
     {
-        if (machine.Shooter is { } shooter) return new Problem(ProblemKind.FenceRunning, name, $"{facts.NameOf(shooter)} is switching {name} off.", "Wait: when it is off, what waits for that starts elsewhere.");
+        if (machine.Shooter is { } shooter) return new Problem(ProblemKind.FenceRunning, name, $"{facts.NameOf(shooter)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
         if (!IsMissing(facts, machine.Node))
         {
             return machine.IsWantedOff
-                ? new Problem(ProblemKind.FenceRunning, name, $"{name} is to be switched off by an operator's word, when all that can leave it has left.", "Wait, or take it back.") { Command = $"mbr fence on {name}" }
+                ? new Problem(ProblemKind.FenceRunning, name, $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.", "Wait, or cancel the request.") { Command = $"mbr fence on {name}" }
                 : null;
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.GoneForGood.Contains(machine.Node) || machine.IsStarting) return null;
         var by = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
-        return by is null ? null : new Problem(ProblemKind.MachineOff, name, $"{name} was switched off by {by}, and stays off.", "When it is well, switch it on again.") { Command = $"mbr fence on {name}" };
+        return by is null ? null : new Problem(ProblemKind.MachineOff, name, $"{name} was fenced by {by} and stays powered off.", "Power it on again once it is repaired.") { Command = $"mbr fence on {name}" };
     }
 
-    /// <summary>One for all of them: the file has to be written once.</summary>
+    /// <summary>Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change fixes all of them.</summary>
     private static Problem? Missing(ProblemFacts facts, FailoverState state)
     {
         var exclusive = state.Resources.Where(resource => resource is { Spec.Exclusive: true, IsStopped: false } && facts.Configuration.Nodes.Count(node => MayRun(resource.Spec, node)) > 1).Select(static resource => resource.Spec).ToList();
@@ -77,8 +78,8 @@ internal static class FenceProblems
         var (have, one) = bare.Count == 1 ? ("has", "it") : ("have", "one of them");
         return new Problem(
             ProblemKind.FenceMissing, facts.Configuration.Cluster,
-            $"{Names.Of(bare)} {have} neither a power device nor a watchdog that counts: if {one} is lost, {Names.Of([.. exclusive.Select(static spec => spec.Name)], "or")} waits until somebody has looked at the machine.",
-            "Name what can switch them off under `fence` in the file, or a `watchdog`.");
+            $"{Names.Of(bare)} {have} no fence device and no usable watchdog. If {one} is lost, {Names.Of([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
+            "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
     private static bool MayRun(ResourceSpec spec, NodeConfiguration node) => !node.IsListener && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
@@ -88,12 +89,12 @@ internal static class FenceProblems
 
     private static bool IsMissing(ProblemFacts facts, NodeId node) => facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;
 
-    /// <summary>The file names one, and it proves nothing.</summary>
+    /// <summary>Reports a configured watchdog that the cluster cannot rely on for self-fencing.</summary>
     private static Problem? Watchdog(ProblemFacts facts)
     {
         var self = facts.Self.Name;
         return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null || facts.Keeper is not { Answers: true, Watchdog: { WatchdogMs: 0 } said }
             ? null
-            : new Problem(ProblemKind.Watchdog, self, $"The watchdog of {self} does not count as proof that the machine is off: {said.Reason.TrimEnd('.')}.", "Mend that, or name a power device under `fence`.") { IsOwn = true };
+            : new Problem(ProblemKind.Watchdog, self, $"The watchdog of {self} cannot be used for self-fencing: {said.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsOwn = true };
     }
 }

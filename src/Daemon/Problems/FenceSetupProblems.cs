@@ -3,10 +3,10 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Reports fence devices whose settings are unsafe, or have proved too tight.</summary>
+/// <summary>Reports fence devices whose settings are unsafe or whose timeouts have proved too short.</summary>
 internal static class FenceSetupProblems
 {
-    /// <summary>The problems of these kinds. A measured time comes first, so that it replaces an estimate for the same node.</summary>
+    /// <summary>Returns the fence device configuration problems. Measured power-off times come first, so that they replace an estimate for the same node.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts) => [.. SlowPowerOffs(facts), .. Findings(facts)];
 
     private static IEnumerable<Problem> SlowPowerOffs(ProblemFacts facts)
@@ -23,7 +23,7 @@ internal static class FenceSetupProblems
         }
     }
 
-    /// <summary>Nodes with the same finding share one problem, which is named after the first of them.</summary>
+    /// <summary>Converts the findings of the fence configuration review to problems. Nodes with the same finding share one problem, named after the first node.</summary>
     private static IEnumerable<Problem> Findings(ProblemFacts facts) =>
         from finding in FenceReview.Of(facts.Configuration, facts.Machine.Agents, facts.Machine.IsFileExposed)
         group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same

@@ -3,13 +3,13 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Judges pairs of nodes that are alive and have no contact: so one of them is no member, though nothing is wrong with it. Each node names the same one as deaf.</summary>
+/// <summary>Detects pairs of running nodes without two-way connectivity, which excludes one of them from the membership although it is healthy. All nodes blame the same node for receiving nothing.</summary>
 internal static class HearingProblems
 {
-    /// <summary>Pairs that are told; a mesh with more holes has one cause.</summary>
+    /// <summary>The maximum number of pairs reported. More broken pairs than this have one common cause.</summary>
     private const int PairsMax = 16;
 
-    /// <summary>The problems of this kind.</summary>
+    /// <summary>Returns the connectivity problems.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring || facts.Contacts is not { } hearing) return [];
@@ -21,21 +21,21 @@ internal static class HearingProblems
     private static Problem Deaf(RingSnapshot ring, int position)
     {
         var node = ring.Configuration.Nodes[position].Name;
-        return new Problem(ProblemKind.NodeDeaf, node, $"{node} does not hear the other nodes, though they hear it: probably its own cable, switch or firewall.", $"Look at the network of {node}, and at its packet filter: nft list ruleset.");
+        return new Problem(ProblemKind.NodeDeaf, node, $"{node} receives no packets from the other nodes, although they receive its packets. The likely cause is its own cable, switch or firewall.", $"Check the network and the firewall of {node}: nft list ruleset.");
     }
 
     private static Problem Pair(ProblemFacts facts, RingSnapshot ring, Contacts hearing, int left, int right)
     {
         var (first, second) = (ring.Configuration.Nodes[left], ring.Configuration.Nodes[right]);
         var isOwn = first.Id == facts.Self.Id || second.Id == facts.Self.Id;
-        var between = hearing.Between(left, right) is { } third ? $", though {ring.Configuration.Nodes[third].Name} hears both" : "";
-        var text = !isOwn ? $"{first.Name} and {second.Name} do not hear each other both ways{between}."
+        var between = hearing.Between(left, right) is { } third ? $", although {ring.Configuration.Nodes[third].Name} can reach both" : "";
+        var text = !isOwn ? $"{first.Name} and {second.Name} have no two-way connectivity{between}."
             : Says(ring, facts.Self.Name, first.Id == facts.Self.Id ? second.Name : first.Name, first.Id == facts.Self.Id ? second.Id : first.Id, between);
-        return new Problem(ProblemKind.NodeUnheard, Names.Pair(first.Name, second.Name), text, $"Look at the packet filters of {first.Name} and {second.Name} and at the network between them: both cannot be members.") { IsOwn = isOwn };
+        return new Problem(ProblemKind.NodeUnheard, Names.Pair(first.Name, second.Name), text, $"Check the firewalls of {first.Name} and {second.Name} and the network between them. Until this is fixed, only one of them can be a member.") { IsOwn = isOwn };
     }
 
     private static string Says(RingSnapshot ring, string self, string peer, NodeId node, string between) =>
         ring.Peers.Any(each => each.Node == node && each.Links.Any(static link => link is { Hears: true, HeardByPeer: false }))
-            ? $"{peer} does not hear {self}, but {self} hears {peer}."
-            : $"{self} does not hear {peer}{between}.";
+            ? $"{peer} receives no packets from {self}, but {self} receives packets from {peer}."
+            : $"{self} receives no packets from {peer}{between}.";
 }

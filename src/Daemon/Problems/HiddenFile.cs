@@ -3,19 +3,19 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>What operators have hidden, in the state directory, so that it outlives a restart of all daemons. Older ones do not look at it.</summary>
+/// <summary>Stores the list of hidden problems in the state directory, so that it survives a restart of all daemons. Older daemon versions ignore the file.</summary>
 /// <param name="directory">The state directory.</param>
-/// <param name="failed">Told of a write that failed: what is hidden is shown again after a restart of all.</param>
+/// <param name="failed">Called when a write fails. The hidden problems then reappear after a restart of all daemons.</param>
 internal sealed class HiddenFile(string directory, Action failed)
 {
-    /// <summary>Name of the file.</summary>
+    /// <summary>The name of the file in the state directory.</summary>
     public const string Name = "hidden-problems";
 
     private string _written = "";
 
     private string Path => System.IO.Path.Combine(directory, Name);
 
-    /// <summary>What an earlier daemon has left; nothing where that cannot be read.</summary>
+    /// <summary>Reads the entries that an earlier daemon run saved. Returns an empty list if the file is missing or unreadable.</summary>
     public IReadOnlyList<HiddenProblem> Read()
     {
         try
@@ -26,11 +26,11 @@ internal sealed class HiddenFile(string directory, Action failed)
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or InvalidProtocolBufferException)
         {
-            return [];   // all of it is shown again, and the file is written anew with the next change
+            return [];   // all problems reappear, and the next change rewrites the file
         }
     }
 
-    /// <summary>Writes it where something has changed.</summary>
+    /// <summary>Saves the entries if they have changed since the last read or write.</summary>
     public void Keep(IReadOnlyList<HiddenProblem> words)
     {
         var text = Text(words);

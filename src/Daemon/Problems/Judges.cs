@@ -1,6 +1,6 @@
 namespace Membership.Daemon.Problems;
 
-/// <summary>Who judges what is wrong: each one kind of thing, each a pure function of the facts.</summary>
+/// <summary>The list of problem detectors. Each detector covers one area and is a pure function of <see cref="ProblemFacts"/>.</summary>
 internal static class Judges
 {
     private static readonly Func<ProblemFacts, IEnumerable<Problem>>[] Each =
@@ -17,6 +17,6 @@ internal static class Judges
         ClusterProblems.Of,
     ];
 
-    /// <summary>All that is wrong, each problem once.</summary>
+    /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>
     public static IReadOnlyList<Problem> All(ProblemFacts facts) => [.. Each.SelectMany(judge => judge(facts)).DistinctBy(static problem => problem.Id)];
 }

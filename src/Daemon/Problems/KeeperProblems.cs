@@ -3,56 +3,56 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Judges where services cannot be started, and why.</summary>
+/// <summary>Detects nodes on which services cannot start, and reports why.</summary>
 internal static class KeeperProblems
 {
     private const string Restart = "systemctl restart membership-keeper";
 
-    /// <summary>Three of its answers are missing then (Resources/LookoutOrders.cs).</summary>
+    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="LookoutOrders"/>).</summary>
     public static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(32);
 
-    /// <summary>The problems of this kind.</summary>
+    /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts)
     {
         var self = facts.Self.Name;
         if (facts.Resources?.State is { IsPrimary: true, Resources.Count: > 0 } state)
         {
             foreach (var node in state.WithoutKeeper.Select(facts.NameOf))
-                yield return new Problem(ProblemKind.KeeperMissing, node, $"The keeper of {node} does not answer: no service can be started or moved there.", $"Start membership-keeper on {node}.") { Command = Restart, On = node };
+                yield return new Problem(ProblemKind.KeeperMissing, node, $"The keeper on {node} is not responding. No service can start on or move to that node.", $"Start membership-keeper on {node}.") { Command = Restart, On = node };
             foreach (var node in state.Standby.Where(node => facts.Configuration.Find(node) is not null).Select(facts.NameOf))
-                yield return new Problem(ProblemKind.Standby, node, $"{node} is on standby: an operator keeps it free of services.", "Let services run there again.") { Command = $"mbr node online {node}" };
+                yield return new Problem(ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.", "Bring the node online to let it run services again.") { Command = $"mbr node online {node}" };
         }
 
         foreach (var problem in Sections(facts)) yield return problem;
 
         if (facts.Keeper is { Answers: true, Version: var version } && version != DaemonVersion.Text)
-            yield return new Problem(ProblemKind.KeeperVersion, self, $"The keeper of {self} runs version {Printable.Value(version ?? "before 0.1")}, its daemon {DaemonVersion.Text}.", $"Start membership-keeper on {self} anew: what it runs goes on.") { Command = Restart, On = self, IsOwn = true };
+            yield return new Problem(ProblemKind.KeeperVersion, self, $"The keeper on {self} runs version {Printable.Value(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.", $"Restart membership-keeper on {self}. Its services keep running.") { Command = Restart, On = self, IsOwn = true };
         if (facts.Keeper is { Version: not null, Silence: { } silence } && silence > SilentAfter)
-            yield return new Problem(ProblemKind.KeeperMissing, self, ProblemLevel.Critical, $"The keeper of {self} is frozen: it is connected and says nothing, and the addresses that it has are silent.", $"Start membership-keeper on {self} anew.") { Command = Restart, On = self, IsOwn = true };
+            yield return new Problem(ProblemKind.KeeperMissing, self, ProblemLevel.Critical, $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.", $"Restart membership-keeper on {self}.") { Command = Restart, On = self, IsOwn = true };
         foreach (var remark in facts.Keeper?.Remarks ?? []) yield return Of(remark, self);
     }
 
-    /// <summary>A section takes effect where all members have it. While none ever has, nothing is served.</summary>
+    /// <summary>Reports mismatched resources sections. A section becomes active only when all members have it, and no service runs until the first one is active.</summary>
     private static IEnumerable<Problem> Sections(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, Differing: { Count: > 0 } differing } state) return [];
         return state.Section > 0 ? differing.Select(node => SectionDiffers(facts.NameOf(node)))
-            : [SectionDiffers(facts.Configuration.Cluster) with { Level = ProblemLevel.Critical, Text = $"No service runs, because the resources sections in the files of {Names.Of([.. differing.Select(facts.NameOf)])} are not the same." }];
+            : [SectionDiffers(facts.Configuration.Cluster) with { Level = ProblemLevel.Critical, Text = $"No services are running, because the resources sections in the configuration files of {Names.Of([.. differing.Select(facts.NameOf)])} differ." }];
     }
 
-    /// <summary>What a keeper has seen of a service on its machine. Each machine tells its own.</summary>
+    /// <summary>Converts a keeper's finding about a service on its node to a problem. Each node reports its own findings.</summary>
     private static Problem Of(SeenRemark remark, string self)
     {
         var text = $"{remark.Name} on {self}: {remark.Text.TrimEnd('.')}.";
         return (remark.Kind == "claimed"
-            ? new Problem(ProblemKind.ResourceElsewhere, remark.Name, text, "Some clients reach that machine: find it by its hardware address, and take the address off it.")
-            : new Problem(ProblemKind.StartsByItself, $"{remark.Name}:{self}", text, $"Keep the machine of {self} from starting it: the cluster does."))
+            ? new Problem(ProblemKind.ResourceElsewhere, remark.Name, text, "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
+            : new Problem(ProblemKind.StartsByItself, $"{remark.Name}:{self}", text, $"Disable its automatic start on {self}. Only the cluster should start this service."))
             with
         { Command = remark.Command, On = self, IsOwn = true };
     }
 
-    /// <summary>A file describes other services than those in force.</summary>
+    /// <summary>Creates the problem for a node whose configuration file has a different resources section from the active one.</summary>
     public static Problem SectionDiffers(string node) => new(
-        ProblemKind.ResourcesDiffer, node, $"The resources section in the file of {node} differs from the one in force.", "Copy the right file to all nodes, then have all read it.")
+        ProblemKind.ResourcesDiffer, node, $"The resources section in the configuration file of {node} differs from the active configuration.", "Copy the correct file to all nodes, then reload the configuration.")
     { Command = "mbr config reload" };
 }

@@ -2,13 +2,13 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Judges the links of this node to nodes with which it has contact by another one. The others tell theirs.</summary>
+/// <summary>Detects faulty links from this node to peers that are still reachable over at least one link. Each node reports its own links.</summary>
 internal static class LinkProblems
 {
-    /// <summary>A path that passes less than this many bytes is told: an Ethernet passes 1472.</summary>
+    /// <summary>The smallest UDP payload size, in bytes, that is not reported as a problem. Ethernet carries 1472 bytes.</summary>
     private const int DatagramBytesExpected = 1372;
 
-    /// <summary>The problems of this kind.</summary>
+    /// <summary>Returns the problems with links that are down, are one-way or have a low MTU.</summary>
     public static IEnumerable<Problem> Of(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring) yield break;
@@ -24,14 +24,14 @@ internal static class LinkProblems
 
     private static Problem Broken(string self, string peer, LinkStatus link) => new(
         ProblemKind.LinkDown, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {How(self, peer, link)}.",
-        link.State == LinkState.Down ? "Look at the cable, the switch and the interface: the next one that fails parts the two." : "Look for a packet filter or a wrong port: the next link that fails parts the two.")
+        link.State == LinkState.Down ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes." : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
     { IsOwn = true };
 
     private static string How(string self, string peer, LinkStatus link) => link.State == LinkState.Down ? "down"
-        : link.Hears ? $"one-way: {peer} does not hear {self}, but {self} hears {peer}"
-        : $"one-way: {self} does not hear {peer}, but {peer} hears {self}";
+        : link.Hears ? $"one-way: {peer} receives no packets from {self}, but {self} receives packets from {peer}"
+        : $"one-way: {self} receives no packets from {peer}, but {peer} receives packets from {self}";
 
     private static Problem Narrow(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkNarrow, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} passes datagrams of {link.DatagramBytes} bytes only.", "Look for a tunnel or a wrong MTU on the way.")
+        ProblemKind.LinkNarrow, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.DatagramBytes} bytes.", "Check for a tunnel or a wrong MTU on the path.")
     { IsOwn = true };
 }

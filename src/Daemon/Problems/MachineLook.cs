@@ -4,10 +4,10 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Looks at what nobody says by itself: the configuration file as it is now, the certificate for the witness. So it is known before it is needed. Any thread.</summary>
-/// <param name="file">The configuration file.</param>
-/// <param name="stateDirectory">Of this daemon.</param>
-/// <param name="time">Says how long a certificate lasts.</param>
+/// <summary>Polls local state that sends no notifications, such as the configuration file and the witness certificate, so that problems are found before they matter. Thread-safe.</summary>
+/// <param name="file">The path of the configuration file.</param>
+/// <param name="stateDirectory">The daemon's state directory.</param>
+/// <param name="time">The clock used to compute the remaining lifetime of certificates.</param>
 internal sealed class MachineLook(string file, string stateDirectory, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -17,7 +17,7 @@ internal sealed class MachineLook(string file, string stateDirectory, TimeProvid
     private string? _text;
     private (TlsFiles Files, TlsCredentials Read)? _witness;
 
-    /// <summary>How much room the state directory has, in steps that are told apart.</summary>
+    /// <summary>The free space in the state directory as a level: 0 is unknown, 1 is full, 2 is low and 3 is sufficient.</summary>
     public int RoomLeft => ProcessSample.FreeBytes(stateDirectory) switch
     {
         null => 0,
@@ -26,13 +26,13 @@ internal sealed class MachineLook(string file, string stateDirectory, TimeProvid
         _ => 3,
     };
 
-    /// <summary>When the configuration file was.</summary>
+    /// <summary>The time at which the configuration file was last written, in UTC.</summary>
     public DateTime FileWritten => File.GetLastWriteTimeUtc(file);
 
-    /// <summary>Changes when a fence agent has printed its metadata.</summary>
+    /// <summary>A count that changes when a fence agent's metadata query completes.</summary>
     public int AgentsAnswered => _agents.Answered;
 
-    /// <summary>What there is to see now. Files that are as they were are not read again.</summary>
+    /// <summary>Collects the current facts about this host. Unchanged files are not read again.</summary>
     public MachineFacts Take(ClusterConfiguration inForce)
     {
         lock (_gate)
@@ -47,7 +47,7 @@ internal sealed class MachineLook(string file, string stateDirectory, TimeProvid
         }
     }
 
-    /// <summary>Only when it has changed. Who is editing it is told of a mistake for as long as there is one.</summary>
+    /// <summary>Rereads the configuration file if it has changed. An error is reported for as long as the file contains it, even while someone is still editing.</summary>
     private void ReadFile()
     {
         var now = new FileInfo(file);
@@ -67,7 +67,7 @@ internal sealed class MachineLook(string file, string stateDirectory, TimeProvid
         }
         catch (TlsFileException)
         {
-            return null;   // the session with the witness says what follows from that
+            return null;   // the witness session reports the consequences of this error
         }
     }
 }

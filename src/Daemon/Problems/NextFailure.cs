@@ -6,15 +6,16 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Says in one sentence what the next failure would take away. It tries the loss of each member by the cluster's own rules, on a copy, whenever something has changed; the ring thread only makes the copy.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="time">Paces it.</param>
+/// <summary>Describes in one sentence what the next node failure would cost.</summary>
+/// <remarks>After each change, it simulates the loss of every member with the real quorum and placement logic, on a copy of the state. The ring thread only makes the copy.</remarks>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="time">The clock used to throttle recomputation.</param>
 internal sealed class NextFailure(RingHost host, TimeProvider time)
 {
-    /// <summary>It rests so many times as long as it has taken: in a cluster of 64 nodes with 500 services that all start, it must not take a processor.</summary>
+    /// <summary>After a slow computation, the next one waits this many times its duration. Otherwise 64 nodes that start 500 services would keep a CPU busy.</summary>
     private const int RestShare = 20;
 
-    /// <summary>Who asks for the status waits for no more.</summary>
+    /// <summary>The longest computation that a status request is expected to wait for.</summary>
     private static readonly TimeSpan ShortWork = TimeSpan.FromMilliseconds(50);
 
     private int _isBusy;
@@ -22,14 +23,15 @@ internal sealed class NextFailure(RingHost host, TimeProvider time)
     private long _ended;
     private TimeSpan _took;
 
-    /// <summary>The sentence, and what it was found for.</summary>
+    /// <summary>A cached forecast and the inputs that it was computed from.</summary>
     private sealed record Known(QuorumState Quorum, ulong Revision, string Unfit, string Witnessed, string Sentence);
 
-    /// <summary>The sentence for these facts. Where it would take long, or somebody is at it: the one for resources of a moment ago, or none where the verdict is another.</summary>
-    /// <param name="facts">Of this moment.</param>
-    /// <param name="cannotWrite">Names of nodes that stop with the next change, because their disks are full.</param>
-    /// <param name="mayTakeLong">Nobody waits for the answer.</param>
-    /// <param name="cancellationToken">Stops waiting for the ring thread.</param>
+    /// <summary>Returns the forecast for the given facts.</summary>
+    /// <remarks>If the computation would be slow or is already running, returns the previous forecast, or an empty string if the quorum state has changed since then.</remarks>
+    /// <param name="facts">The current state of the node and the cluster.</param>
+    /// <param name="cannotWrite">The names of the nodes that will stop at the next cluster change because their disks are full.</param>
+    /// <param name="mayTakeLong">True if no client is waiting for the result.</param>
+    /// <param name="cancellationToken">Cancels the wait for the ring thread.</param>
     public async Task<string> OfAsync(ProblemFacts facts, IReadOnlyCollection<string> cannotWrite, bool mayTakeLong, CancellationToken cancellationToken)
     {
         var last = _last;
@@ -54,21 +56,21 @@ internal sealed class NextFailure(RingHost host, TimeProvider time)
         }
     }
 
-    /// <summary>The sentence. Pure.</summary>
-    /// <param name="quorum">The verdict in force.</param>
-    /// <param name="question">What it follows from.</param>
-    /// <param name="forecast">The resources; null: there are none, or nothing is known of them.</param>
-    /// <param name="nameOf">Names of nodes.</param>
-    /// <param name="hasWitness">It may fail, too.</param>
-    /// <param name="unfit">Members that stop with the next change, whoever fails.</param>
+    /// <summary>Computes the forecast text. This is a pure function.</summary>
+    /// <param name="quorum">The current quorum state.</param>
+    /// <param name="question">The inputs from which the quorum state was computed.</param>
+    /// <param name="forecast">Simulates resource placement. Null if there are no resources or their state is unknown.</param>
+    /// <param name="nameOf">Returns the name of a node.</param>
+    /// <param name="hasWitness">True if the cluster has a witness, whose failure is then simulated too.</param>
+    /// <param name="unfit">The members that will stop at the next cluster change, whichever node fails.</param>
     public static string Sentence(QuorumState quorum, QuorumQuestion question, Forecast? forecast, Func<NodeId, string> nameOf, bool hasWitness, IReadOnlyCollection<NodeId> unfit)
     {
-        if (!quorum.IsQuorate) return "This side does nothing now, so that a further failure takes nothing away.";
-        if (question.Present is [var only]) return $"{nameOf(only.Node)} is alone: if it fails, everything stops.";
+        if (!quorum.IsQuorate) return "This partition is already inactive, so another failure would change nothing.";
+        if (question.Present is [var only]) return $"{nameOf(only.Node)} is the only member. If it fails, all services stop.";
         List<(string Who, string What)> losses = [.. question.Present.Select(node => (nameOf(node.Node), Effect(quorum, question, forecast, [node.Node, .. unfit])))];
-        if (hasWitness) losses.Add(("the witness", QuorumRule.Decide(question with { IsWitnessGranted = false }).IsQuorate ? "" : "this side stops"));
+        if (hasWitness) losses.Add(("the witness", QuorumRule.Decide(question with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
         var felt = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
-        if (felt.Count == 0) return hasWitness ? "Any one node, or the witness, can fail, and everything goes on." : "Any one node can fail, and everything goes on.";
+        if (felt.Count == 0) return hasWitness ? "The cluster tolerates the failure of any one node or the witness." : "The cluster tolerates the failure of any one node.";
         var text = string.Join("; ", felt.Select(static loss => $"if {Names.Of([.. loss], "or")} fails, {loss.Key}"));
         return $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
     }
@@ -76,15 +78,15 @@ internal sealed class NextFailure(RingHost host, TimeProvider time)
     private static string Effect(QuorumState quorum, QuorumQuestion question, Forecast? forecast, IReadOnlyCollection<NodeId> lost)
     {
         var verdict = QuorumRule.Decide(question.Without(lost));
-        if (!verdict.IsQuorate) return "this side stops";
+        if (!verdict.IsQuorate) return "quorum is lost";
         if (forecast is null || !forecast.Owners.Any(lost.Contains)) return "";
         var after = quorum with { Votes = verdict.Votes, Needed = verdict.Needed, Expected = verdict.Expected, Flags = verdict.Flags, Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)] };
         var services = forecast.Without(lost, after);
         const string Untested = "on fence devices that have not been tested yet";
         string[] parts =
         [
-            Part(services.Where(static service => service.NeedsOperator), "waits for an operator", "wait for an operator"),
-            Part(services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "runs nowhere", "run nowhere"),
+            Part(services.Where(static service => service.NeedsOperator), "is blocked until an operator acts", "are blocked until an operator acts"),
+            Part(services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "has no node to run on", "have no node to run on"),
             Part(services.Where(static service => service.NeedsUntestedFencing), $"depends {Untested}", $"depend {Untested}"),
         ];
         return string.Join(", and ", parts.Where(static part => part.Length > 0));

@@ -2,35 +2,35 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Something that is wrong, as a judge says it. Pure data.</summary>
-/// <param name="Kind">What kind of thing.</param>
-/// <param name="About">What it is about: the name of a node, a link, a resource.</param>
-/// <param name="Level">How bad it is: one of the levels of its kind.</param>
-/// <param name="Text">One sentence: what is wrong, and on which machine.</param>
-/// <param name="Next">One sentence: what to do, or what happens by itself.</param>
+/// <summary>An immutable description of a problem that a detector found.</summary>
+/// <param name="Kind">The kind of problem.</param>
+/// <param name="About">The name of the affected node, link or resource.</param>
+/// <param name="Level">The severity, which is one of the levels that the kind allows.</param>
+/// <param name="Text">A short message that states what is wrong and on which node.</param>
+/// <param name="Next">A short message that states what the operator should do, or what will happen automatically.</param>
 internal sealed record Problem(ProblemKind Kind, string About, ProblemLevel Level, string Text, string Next)
 {
-    /// <summary>Of a kind with one level.</summary>
+    /// <summary>Creates a problem with the default level of its kind.</summary>
     public Problem(ProblemKind kind, string about, string text, string next)
         : this(kind, about, kind.Levels[0], text, next)
     {
     }
 
-    /// <summary>The same for as long as the problem lasts, whatever number stands in its sentence.</summary>
+    /// <summary>The problem's id. It stays the same while the problem lasts, even if numbers in the message change.</summary>
     public string Id => $"{Kind.Name}:{About}";
 
-    /// <summary>To be typed for that, one line of shell as it stands; empty: only hands help.</summary>
+    /// <summary>A ready-to-run shell command for the next step, or empty if no command helps.</summary>
     public string Command { get; init; } = "";
 
-    /// <summary>Name of the node on whose machine the command is typed; empty: on any.</summary>
+    /// <summary>The name of the node on which to run the command, or empty for any node.</summary>
     public string On { get; init; } = "";
 
-    /// <summary>It has lasted so long, where the judge knows; null: since it was first seen.</summary>
+    /// <summary>How long the problem has lasted, if the detector knows. If null, the time since it was first detected is used.</summary>
     public TimeSpan? Lasted { get; init; }
 
-    /// <summary>What has lasted for so long is critical; null: it stays as bad as it is.</summary>
+    /// <summary>The duration after which the problem becomes critical, or null if it never escalates.</summary>
     public TimeSpan? CriticalAfter { get; init; }
 
-    /// <summary>This node notices it at first hand, so that it tells the others, and its words hold where others only conclude it.</summary>
+    /// <summary>True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence over that of nodes that only infer it.</summary>
     public bool IsOwn { get; init; }
 }

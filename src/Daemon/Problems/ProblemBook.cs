@@ -5,35 +5,36 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>The list of all that is wrong: what this node judges together with what the other members tell, since when, and what operators have hidden. Any thread; the ring thread never waits for it.</summary>
-/// <param name="self">This node.</param>
-/// <param name="time">Says since when.</param>
+/// <summary>The cluster-wide problem list. It merges locally detected problems with the other members' reports, and tracks how long each has lasted and which are hidden.</summary>
+/// <remarks>Thread-safe. The members that the ring thread calls never block.</remarks>
+/// <param name="self">The id of the local node.</param>
+/// <param name="time">The clock that measures how long problems have lasted.</param>
 internal sealed class ProblemBook(NodeId self, TimeProvider time)
 {
-    /// <summary>A node tells so many at most; the gravest.</summary>
+    /// <summary>The maximum number of problems a node reports. The most severe are kept.</summary>
     public const int ToldMax = 64;
 
-    /// <summary>A clock that was set by more than this is told anew.</summary>
+    /// <summary>A wall-clock adjustment of at least this size triggers a new report, so that the other members see the new time.</summary>
     private static readonly TimeSpan ClockStep = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly HiddenProblems _hidden = new();
-    private readonly Dictionary<string, long> _since = [];   // when it was first seen here
+    private readonly Dictionary<string, long> _since = [];   // by problem id: when this node first detected it
     private readonly Dictionary<NodeId, ToldProblems> _told = [];
-    private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _heard = [];   // the newest of each member, not read yet
+    private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _heard = [];   // each member's latest report that has not been parsed yet
     private readonly long _start = time.GetTimestamp();
     private IReadOnlyCollection<NodeId> _members = [];
-    private IReadOnlyList<V1.Problem> _list = [];   // what is in it is never changed
+    private IReadOnlyList<V1.Problem> _list = [];   // copy-on-write: a published list is never modified
     private bool _mustTell = true;
     private bool _hasChanged;
     private int _changes;
     private string _toldLast = "";
     private DateTimeOffset _toldClock;
 
-    /// <summary>The gravest first.</summary>
+    /// <summary>The current problems, most severe first.</summary>
     public IReadOnlyList<V1.Problem> List => Volatile.Read(ref _list);
 
-    /// <summary>What operators have hidden, for the next daemon of this node.</summary>
+    /// <summary>The entries for hidden problems, to be saved for the next daemon run.</summary>
     public IReadOnlyList<HiddenProblem> Hidden
     {
         get
@@ -42,7 +43,7 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>How far the clocks of the other members are ahead of this one, by what they said last.</summary>
+    /// <summary>How far each other member's clock is ahead of the local clock, according to its latest report.</summary>
     public IReadOnlyDictionary<NodeId, TimeSpan> Clocks
     {
         get
@@ -51,20 +52,20 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>Ring thread: something is not as it was.</summary>
+    /// <summary>Signals that the cluster state has changed and problems must be evaluated again. Called on the ring thread.</summary>
     public void Changed()
     {
         Volatile.Write(ref _hasChanged, true);
         Interlocked.Increment(ref _changes);
     }
 
-    /// <summary>How often something was not as it had been.</summary>
+    /// <summary>The number of changes signalled so far.</summary>
     public int Changes => Volatile.Read(ref _changes);
 
-    /// <summary>Whether something has changed since the last call.</summary>
+    /// <summary>Returns true if a change was signalled since the last call, and resets the flag.</summary>
     public bool TakeChange() => Interlocked.Exchange(ref _hasChanged, false);
 
-    /// <summary>Ring thread: other members are there from now on. Whoever came knows nothing of what was told.</summary>
+    /// <summary>Sets the current members and schedules a new report, because joining nodes have not seen earlier ones. Called on the ring thread.</summary>
     public void MembersAre(IReadOnlyCollection<NodeId> members)
     {
         Changed();
@@ -72,14 +73,14 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         Volatile.Write(ref _mustTell, true);
     }
 
-    /// <summary>Ring thread: a member has told what it notices.</summary>
+    /// <summary>Stores a member's problem report for later parsing. Called on the ring thread.</summary>
     public void Told(NodeId from, byte[] report)
     {
         _heard[from] = (report, time.GetTimestamp(), time.GetUtcNow());
         Changed();
     }
 
-    /// <summary>What was hidden before this daemon started.</summary>
+    /// <summary>Restores the hidden problems that an earlier daemon run saved.</summary>
     public void Remember(IEnumerable<HiddenProblem> words)
     {
         lock (_gate)
@@ -88,7 +89,7 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>An operator hides a problem for so long, or shows it again. Null: there is no such problem.</summary>
+    /// <summary>Hides a problem for the given duration; a duration of zero shows it again. Returns null if there is no such problem.</summary>
     public V1.Problem? Hide(string id, TimeSpan length)
     {
         lock (_gate)
@@ -103,7 +104,7 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>Makes the list anew.</summary>
+    /// <summary>Rebuilds the list from the locally detected problems and the members' latest reports.</summary>
     public IReadOnlyList<V1.Problem> Update(IReadOnlyCollection<Problem> judged)
     {
         lock (_gate)
@@ -125,14 +126,14 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>What the other members have to hear now; null: they know it. A sentence in which only a number has changed is not told again.</summary>
+    /// <summary>Builds the report for the other members, or returns null if they are up to date. A message in which only digits changed does not trigger a new report.</summary>
     public byte[]? Report(IEnumerable<Problem> judged)
     {
         lock (_gate)
         {
             var own = judged.Where(static problem => problem.IsOwn).OrderByDescending(static problem => problem.Level).Take(ToldMax).Select(Shown).ToList();
             var now = string.Join('\n', own.Select(static problem => $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
-            var clock = time.GetUtcNow() - time.GetElapsedTime(_start);   // the same for as long as nobody sets it
+            var clock = time.GetUtcNow() - time.GetElapsedTime(_start);   // constant unless the wall clock is adjusted
             if (!Volatile.Read(ref _mustTell) && now == _toldLast && (clock - _toldClock).Duration() < ClockStep) return null;
             Volatile.Write(ref _mustTell, false);
             (_toldLast, _toldClock) = (now, clock);
@@ -140,15 +141,15 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>The report could not go out now.</summary>
-    /// <param name="isSoon">The ring is only being formed. Else older members are there, and may be for days.</param>
+    /// <summary>Schedules another attempt after a report could not be sent.</summary>
+    /// <param name="isSoon">True to retry promptly, because the ring is only re-forming. False if older members prevent reports, which may last for days.</param>
     public void TellAgain(bool isSoon)
     {
         Volatile.Write(ref _mustTell, true);
         if (isSoon) Changed();
     }
 
-    /// <summary>Takes in what the ring thread has left here.</summary>
+    /// <summary>Parses the reports that the ring thread has stored, and drops those of nodes that have left.</summary>
     private void Read()
     {
         foreach (var node in _heard.Keys)
@@ -181,7 +182,8 @@ internal sealed class ProblemBook(NodeId self, TimeProvider time)
         });
     }
 
-    /// <summary>What several notice is one problem, in the words of one who notices it at first hand: whoever says it worst, of those the first. So all members show the same.</summary>
+    /// <summary>Merges a reported problem into the list, so that all members show the same text for it.</summary>
+    /// <remarks>A direct observer's text wins over an inferred one. Among direct observers, the highest level wins, then the lowest node id.</remarks>
     private static void Add(Dictionary<string, Voice> all, NodeId node, V1.Problem told, TimeSpan age)
     {
         var problem = told.Clone();

@@ -8,80 +8,80 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>All that the judges look at, of one moment.</summary>
-/// <param name="Configuration">In force.</param>
-/// <param name="Self">This node.</param>
-/// <param name="Ring">What the ring thread last told; null while it never has.</param>
-/// <param name="IsFresh">False: the ring thread did not answer in time.</param>
-/// <param name="Quorum">The verdict in force; null before the first.</param>
-/// <param name="Resources">The resources; null while nothing is known of them.</param>
-/// <param name="Process">This process and its machine.</param>
-/// <param name="Sentences">Puts names into sentences of the cores.</param>
+/// <summary>A snapshot of everything that the problem detectors evaluate.</summary>
+/// <param name="Configuration">The active configuration.</param>
+/// <param name="Self">The configuration of the local node.</param>
+/// <param name="Ring">The latest snapshot from the ring thread, or null if it has never responded.</param>
+/// <param name="IsFresh">False if the ring thread did not respond in time.</param>
+/// <param name="Quorum">The current quorum state, or null before the first one is computed.</param>
+/// <param name="Resources">The resource state, or null while it is unknown.</param>
+/// <param name="Process">Measurements of this process and its host.</param>
+/// <param name="Sentences">Formats quorum messages and replaces node ids in them with node names.</param>
 internal sealed record ProblemFacts(
     ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, KnownResources? Resources, ProcessSample Process, ProtoQuorum Sentences)
 {
-    /// <summary>What is on this machine beside the daemon.</summary>
+    /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
     public MachineFacts Machine { get; init; } = MachineFacts.Well;
 
-    /// <summary>The keeper of this machine; null: this node needs none.</summary>
+    /// <summary>The state of the local keeper, or null if this node needs no keeper.</summary>
     public KeeperFacts? Keeper { get; init; }
 
-    /// <summary>What the configuration file says and this daemon takes up only when it starts again, by name.</summary>
+    /// <summary>The names of the changed settings in the configuration file that take effect only after a daemon restart.</summary>
     public IReadOnlyList<string> WaitsForRestart { get; init; } = [];
 
-    /// <summary>The configuration file says something else than when the daemon read it.</summary>
+    /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
     public bool IsFileUnread { get; init; }
 
-    /// <summary>How far the clocks of the other members are ahead of this one.</summary>
+    /// <summary>How far each other member's clock is ahead of the local clock.</summary>
     public IReadOnlyDictionary<NodeId, TimeSpan> Clocks { get; init; } = new Dictionary<NodeId, TimeSpan>();
 
-    /// <summary>By the name of a machine: some of its power devices did not answer this node last, though others did, and why.</summary>
+    /// <summary>By node name: the error, if some but not all of that node's fence devices failed to respond to this node's last query.</summary>
     public IReadOnlyDictionary<string, string> SilentDevices { get; init; } = new Dictionary<string, string>();
 
     /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
     public IReadOnlyDictionary<string, TimeSpan> LatePowerOffs { get; init; } = new Dictionary<string, TimeSpan>();
 
-    /// <summary>Faults can be injected into this daemon.</summary>
+    /// <summary>True if this daemon allows fault injection.</summary>
     public bool AllowsFaults { get; init; }
 
-    /// <summary>Who has contact with whom; null while the ring thread has never answered.</summary>
+    /// <summary>The connectivity between nodes, or null if the ring thread has never responded.</summary>
     public Contacts? Contacts { get; } = Ring is null ? null : new Contacts(Ring, Self.Id);
 
-    /// <summary>The name of a node; its number where the configuration does not know it any more.</summary>
+    /// <summary>Returns the name of a node, or its id if it is no longer in the configuration.</summary>
     public string NameOf(NodeId node) => Configuration.Nodes.FirstOrDefault(each => each.Id == node)?.Name ?? $"node {node}";
 }
 
-/// <summary>What is known of the keeper of this machine.</summary>
-/// <param name="Answers">It does.</param>
-/// <param name="Version">As it said; null: an older one does not.</param>
+/// <summary>The known state of the local keeper.</summary>
+/// <param name="Answers">True if the keeper responds.</param>
+/// <param name="Version">The version that the keeper reported. Null for older keepers, which report none.</param>
 internal sealed record KeeperFacts(bool Answers, string? Version)
 {
-    /// <summary>Since it last said anything; null: it is not connected.</summary>
+    /// <summary>The time since the keeper's last message, or null if it is not connected.</summary>
     public TimeSpan? Silence { get; init; }
 
-    /// <summary>What gets in the way of services on this machine, as the keeper saw last.</summary>
+    /// <summary>The conflicts with services on this host that the keeper found in its last scan.</summary>
     public IReadOnlyList<SeenRemark> Remarks { get; init; } = [];
 
-    /// <summary>What it last said of the watchdog; null: nothing.</summary>
+    /// <summary>The keeper's latest watchdog status, or null if it has reported none.</summary>
     public KeeperEvent.Guarded? Watchdog { get; init; }
 }
 
-/// <summary>What <see cref="MachineLook"/> has seen.</summary>
-/// <param name="StateDirectory">Of this daemon.</param>
-/// <param name="Mistake">The first one in the configuration file as it is now; null: none.</param>
-/// <param name="Section">Digest of the resources in the configuration file as it is now; null: it cannot be read.</param>
-/// <param name="WitnessCertificateLeft">Until the certificate ends by which the witness knows this node; null: there is none.</param>
+/// <summary>The facts about this host that <see cref="MachineLook"/> collects.</summary>
+/// <param name="StateDirectory">The daemon's state directory.</param>
+/// <param name="Mistake">The first error in the configuration file on disk, or null if the file is valid.</param>
+/// <param name="Section">The digest of the resources section in the configuration file on disk, or null if the file cannot be read.</param>
+/// <param name="WitnessCertificateLeft">The remaining lifetime of the certificate that authenticates this node to the witness, or null if there is none.</param>
 internal sealed record MachineFacts(string StateDirectory, Mistake? Mistake, ulong? Section, TimeSpan? WitnessCertificateLeft)
 {
-    /// <summary>All that the configuration file says now; null: it cannot be read.</summary>
+    /// <summary>The effective configuration in the file on disk, as text, or null if the file cannot be read.</summary>
     public string? Text { get; init; }
 
     /// <summary>Users other than its owner may read the configuration file.</summary>
     public bool IsFileExposed { get; init; }
 
-    /// <summary>The configured fence agents that have answered the query for their metadata.</summary>
+    /// <summary>The metadata query results of the configured fence agents that have responded, by agent name.</summary>
     public IReadOnlyDictionary<string, AgentAnswer> Agents { get; init; } = new Dictionary<string, AgentAnswer>();
 
-    /// <summary>Nothing is wrong.</summary>
+    /// <summary>The facts of a host that has no problems.</summary>
     public static MachineFacts Well { get; } = new("", null, null, null);
 }

@@ -2,9 +2,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>What kinds of problems there are. Operators, alerts and scripts know the names: none is ever renamed. docs/operating/problems.md says what each one means.</summary>
-/// <param name="Name">A word or two with a dash.</param>
-/// <param name="Levels">The usual one first.</param>
+/// <summary>A kind of problem. Operators, alerts and scripts depend on the names, so a name must never change. docs/operating/problems.md explains each kind.</summary>
+/// <param name="Name">The public name: one or more lower-case words joined by hyphens.</param>
+/// <param name="Levels">The possible severity levels, with the default first.</param>
 internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
 {
     private const ProblemLevel Note = ProblemLevel.Note;
@@ -46,7 +46,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind KeeperMissing = new("keeper-missing", Warning, Critical);
     public static readonly ProblemKind KeeperVersion = new("keeper-version", Note);
 
-    /// <summary>Only nodes with an older version say it.</summary>
+    /// <summary>The <c>nft</c> tool is missing. Only nodes that run an older version report this kind.</summary>
     public static readonly ProblemKind PacketFilter = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
     public static readonly ProblemKind LinkNarrow = new("link-narrow", Note);
@@ -67,13 +67,13 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
 
-    /// <summary>A problem is of this kind.</summary>
+    /// <summary>Returns true if the problem is of this kind.</summary>
     public bool Is(V1.Problem problem) => KindOf(problem) == Name;
 
-    /// <summary>The name of the kind of a problem, also of one that only a newer version knows.</summary>
+    /// <summary>Returns the kind name from a problem's id. This also works for kinds that only a newer version defines.</summary>
     public static string KindOf(V1.Problem problem) => problem.Id.Split(':')[0];
 
-    /// <summary>All of them.</summary>
+    /// <summary>All problem kinds that this version defines.</summary>
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         NoQuorum, RingStalled, Forming, ResourceDown, ResourceUnknown, ResourceMoving, ResourceElsewhere, ResourceFailures, ResourceStopped, ResourceHeld, ResourceBeside, ServedTwice, StartsByItself,

@@ -5,23 +5,24 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Looks at everything within a second after something has changed, else now and then: an idle daemon does next to nothing. Keeps the list up to date, and tells the other members what only this node notices.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="book">The list.</param>
-/// <param name="look">Takes the facts of this moment.</param>
-/// <param name="time">Paces it.</param>
-/// <param name="file">Keeps what operators have hidden; null: nobody does.</param>
-/// <param name="pulse">Another number when something on this machine has changed that cannot wait; null: nothing is felt.</param>
+/// <summary>Keeps the problem list up to date and reports locally observed problems to the other members.</summary>
+/// <remarks>The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU.</remarks>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="book">The problem list to update.</param>
+/// <param name="look">Collects the current facts.</param>
+/// <param name="time">The clock that schedules the checks.</param>
+/// <param name="file">Persists the hidden problems. If null, they are not persisted.</param>
+/// <param name="pulse">Returns a hash of local state; a new value triggers an immediate evaluation. If null, local state is not polled.</param>
 internal sealed class ProblemWatch(RingHost host, ProblemBook book, Func<CancellationToken, Task<ProblemFacts>> look, TimeProvider time, HiddenFile? file = null, Func<int>? pulse = null) : IAbility
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    /// <summary>Clocks and certificates do not say when they change: all is looked at each time this number of ticks has passed.</summary>
+    /// <summary>The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.</summary>
     private const int IdleTicks = 20;
 
     private readonly NextFailure _next = new(host, time);
 
-    /// <summary>What is known now, the list that follows, the gravest first, and what the next failure would take away.</summary>
+    /// <summary>Returns the current ring snapshot, the problem list (most severe first) and the forecast for the next failure.</summary>
     /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
     public async Task<StatusLook> LookAsync(CancellationToken cancellationToken)
     {
@@ -55,7 +56,7 @@ internal sealed class ProblemWatch(RingHost host, ProblemBook book, Func<Cancell
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 

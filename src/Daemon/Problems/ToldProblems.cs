@@ -4,23 +4,23 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>What a member has told, as it can be shown: texts of other machines and of programs are text, and have an end.</summary>
-/// <param name="Problems">What it notices.</param>
-/// <param name="Hidden">What it knows that operators have hidden.</param>
-/// <param name="At">When it came, by this node's time.</param>
-/// <param name="ClockAhead">Its clock was so far ahead of this node's; null: it did not say.</param>
+/// <summary>A member's parsed problem report. Its texts come from other hosts and from programs, so they are made printable and limited in length.</summary>
+/// <param name="Problems">The problems that the member observes directly.</param>
+/// <param name="Hidden">The hidden problems that the member knows of.</param>
+/// <param name="At">The local monotonic timestamp at which the report arrived.</param>
+/// <param name="ClockAhead">How far the member's clock was ahead of the local clock, or null if the report has no time.</param>
 internal sealed record ToldProblems(IReadOnlyList<V1.Problem> Problems, IReadOnlyList<HiddenProblem> Hidden, long At, TimeSpan? ClockAhead)
 {
-    /// <summary>Longer sentences are cut.</summary>
+    /// <summary>The maximum length of a message. Longer messages are truncated.</summary>
     public const int TextMax = 600;
 
     private const int NameMax = 200;
 
-    /// <summary>Reads a report.</summary>
-    /// <param name="from">Whose.</param>
-    /// <param name="report">As it came.</param>
-    /// <param name="at">When.</param>
-    /// <param name="clock">The same by this machine's clock.</param>
+    /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
+    /// <param name="from">The node that sent the report.</param>
+    /// <param name="report">The serialized report.</param>
+    /// <param name="at">The local monotonic timestamp at which the report arrived.</param>
+    /// <param name="clock">The local wall-clock time at which the report arrived.</param>
     public static ToldProblems Read(NodeId from, byte[] report, long at, DateTimeOffset clock)
     {
         try
@@ -33,12 +33,12 @@ internal sealed record ToldProblems(IReadOnlyList<V1.Problem> Problems, IReadOnl
         catch (InvalidProtocolBufferException)
         {
             var kind = ProblemKind.ReportUnreadable;
-            var problem = new V1.Problem { Id = $"{kind.Name}:{from.Value}", Level = kind.Levels[0], About = $"{from.Value}", Text = $"What node {from.Value} tells of its problems cannot be read here.", Next = "Look at its own status." };
+            var problem = new V1.Problem { Id = $"{kind.Name}:{from.Value}", Level = kind.Levels[0], About = $"{from.Value}", Text = $"The problem report from node {from.Value} cannot be parsed.", Next = "Run mbr status on that node." };
             return new ToldProblems([problem], [], at, null);
         }
     }
 
-    /// <summary>Makes its texts fit for a line of a terminal. A command that would not stay as it is is left out: nobody should type it.</summary>
+    /// <summary>Makes a problem's texts safe to print on one terminal line. A command that this would alter is removed, because nobody should run it.</summary>
     public static V1.Problem Safe(V1.Problem problem)
     {
         problem.Id = Printable.Text(problem.Id, NameMax);

@@ -5,55 +5,55 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>What becomes of the resources of this node when its daemon ends: the next daemon goes on with them, or other nodes start them.</summary>
-/// <param name="node">Name of this node.</param>
-/// <param name="host">The ring thread.</param>
-/// <param name="feed">Writes the keeper's lease.</param>
-/// <param name="stopTimeoutMax">What it may take until all resources have stopped.</param>
-/// <param name="hasWitness">The cluster has one.</param>
-/// <param name="logger">Says what becomes of them.</param>
+/// <summary>Hands over this node's resources when the daemon shuts down. They either keep running for the next daemon run to adopt, or stop so that other nodes can start them.</summary>
+/// <param name="node">The name of the local node.</param>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="feed">Writes the lease that the keeper reads.</param>
+/// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
+/// <param name="hasWitness">True if the cluster has a witness.</param>
+/// <param name="logger">Logs what happens to the resources.</param>
 internal sealed class Farewell(string node, RingHost host, ResourceFeed feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
 {
-    /// <summary>Systemd starts the next daemon at once, but this one may take its time to answer its clients.</summary>
+    /// <summary>How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish responding to its clients.</summary>
     private static readonly TimeSpan RestartMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>Where nobody can say whether there will be a next one, others take over sooner.</summary>
+    /// <summary>How long resources keep running when it is unknown whether the daemon will restart. It is shorter, so that other nodes take over sooner.</summary>
     private static readonly TimeSpan AdoptionMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>For the others to know, and their disks.</summary>
+    /// <summary>The timeout for the other members to learn of the handover and write it to disk.</summary>
     private static readonly TimeSpan KnownMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>For the ring to carry that the last resource has stopped.</summary>
+    /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
     private static readonly TimeSpan ReleaseMargin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns when the node may leave.</summary>
-    /// <param name="isSignal">SIGTERM: it may be one of a restart. Else somebody wants the node to leave.</param>
+    /// <summary>Performs the handover and returns when the node may leave the cluster.</summary>
+    /// <param name="isSignal">True for SIGTERM, which may be part of a restart. False for an explicit request to leave the cluster.</param>
     public async Task SayAsync(bool isSignal)
     {
         try
         {
-            if (isSignal && await NextDaemonAsync() is { } time && await TryKeepAsync(time)) return;   // else it is given back
+            if (isSignal && await NextDaemonAsync() is { } time && await TryKeepAsync(time)) return;   // otherwise the resources are stopped
             await ReleaseAsync();
-            if (await host.QueryAsync(static ring => ring.Node is { HasGivenBack: true, HoldsNothing: false }, CancellationToken.None)) await TryKeepAsync(null);   // an operator wants it left alone
+            if (await host.QueryAsync(static ring => ring.Node is { HasGivenBack: true, HoldsNothing: false }, CancellationToken.None)) await TryKeepAsync(null);   // resources that an operator put on hold keep running
         }
         catch (RingStoppedException)
         {
-            // There is nothing to ask any more; the keeper lets go when the lease ends.
+            // The ring thread has stopped, so no handover is possible. The keeper stops the resources when the lease expires.
         }
     }
 
-    /// <summary>How long the next daemon may take; null: there will be none. The first process of a container ends with all that runs there.</summary>
+    /// <summary>Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the container ends with it.</summary>
     private async Task<TimeSpan?> NextDaemonAsync() => await UnitJobs.AskAsync(RunAsync) switch
     {
         UnitJob.Restart => RestartMax,
-        // Nobody can say. What must never run twice would be down until this node is back.
+        // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until this node returns.
         UnitJob.NoUnit when Environment.ProcessId != 1 && !await host.QueryAsync(static ring => ring.Node.HoldsExclusive, CancellationToken.None) => AdoptionMax,
         _ => null,
     };
 
     private static async Task<string?> RunAsync(IReadOnlyList<string> command)
     {
-        using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;   // null only with a shell
+        using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;   // null only with UseShellExecute
         using var limit = new CancellationTokenSource(UnitJobs.CommandMax);
         try
         {
@@ -68,7 +68,8 @@ internal sealed class Farewell(string node, RingHost host, ResourceFeed feed, Ti
         }
     }
 
-    /// <summary>Has the keeper go on for so long without a daemon. False: others might start the same meanwhile.</summary>
+    /// <summary>Lets the keeper run the resources without a daemon for the given time, or indefinitely if it is null.</summary>
+    /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
     private async Task<bool> TryKeepAsync(TimeSpan? time)
     {
         var until = time is { } limited ? LeasePage.Now + (long)limited.TotalNanoseconds : LeasePage.Unlimited;
@@ -79,7 +80,7 @@ internal sealed class Farewell(string node, RingHost host, ResourceFeed feed, Ti
             while (true)
             {
                 var revision = feed.States.LastRevision;
-                // In one step: a view that changes in between may have others that do not know.
+                // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the handover.
                 if (await host.ActAsync(loop => TryKeep(loop, until), patience.Token)) break;
                 await feed.States.WaitAsync(revision, patience.Token);
             }
@@ -101,7 +102,7 @@ internal sealed class Farewell(string node, RingHost host, ResourceFeed feed, Ti
         return true;
     }
 
-    /// <summary>What runs here is stopped, and starts elsewhere, before the node leaves.</summary>
+    /// <summary>Stops the local resources, so that they start on other nodes before this node leaves.</summary>
     private async Task ReleaseAsync()
     {
         using var limit = new CancellationTokenSource(stopTimeoutMax + ReleaseMargin);

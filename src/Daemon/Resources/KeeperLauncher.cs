@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Starts a keeper for a daemon that was started from a shell; below a service manager the keeper has a unit of its own.</summary>
-/// <param name="directory">Where it serves.</param>
-/// <param name="node">Name of this node, for the log.</param>
-/// <param name="logger">Says why it cannot be started.</param>
+/// <summary>Starts a keeper process for a daemon that was started from a shell. Under a service manager, the keeper has its own unit instead.</summary>
+/// <param name="directory">The directory in which the keeper listens.</param>
+/// <param name="node">The name of the local node, used in log messages.</param>
+/// <param name="logger">Logs why the keeper could not be started.</param>
 internal sealed class KeeperLauncher(string directory, string node, ILogger logger)
 {
     private const string Program = "membership-keeper";
@@ -15,7 +15,7 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
     private Process? _keeper;
     private string? _failure;
 
-    /// <summary>Starts one, unless the last one still runs. A keeper that another one has forestalled ends by itself.</summary>
+    /// <summary>Starts a keeper unless the previously started one is still running. A keeper that finds another one already running exits by itself.</summary>
     public void StartIfNeeded()
     {
         if (_keeper is { HasExited: false }) return;
@@ -34,7 +34,7 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
         }
     }
 
-    /// <summary>Beside this program, or in the folder of its own that the build gives it.</summary>
+    /// <summary>Returns the path of the keeper executable, which is next to the daemon or in its own build output folder.</summary>
     private static string Locate()
     {
         var beside = Path.Combine(AppContext.BaseDirectory, Program);

@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>The directory of this node's keeper, for this daemon alone. A keeper obeys one: a second daemon would have it stop what it does not know itself, and write its own lease.</summary>
+/// <summary>This daemon's exclusive lock on the keeper directory. A keeper must serve only one daemon: a second daemon would stop the resources that it does not know and overwrite the lease.</summary>
 internal sealed class KeeperPlace : IDisposable
 {
     private const string LockDirectory = "daemon";
@@ -13,30 +13,30 @@ internal sealed class KeeperPlace : IDisposable
 
     private KeeperPlace(DurableDirectory taken, ResourceFeed feed) => (_lock, Feed) = (taken, feed);
 
-    /// <summary>Writes the page by which the keeper knows how long this node may hold what it has.</summary>
+    /// <summary>The feed that writes the shared lease page, from which the keeper learns how long this node may hold its resources.</summary>
     public ResourceFeed Feed { get; }
 
-    /// <summary>Makes the directory where no keeper has done so yet, and takes it.</summary>
-    /// <param name="consumers">Makes what does the keeper's work for resources that programs serve.</param>
-    /// <exception cref="StartException">Another daemon has it (exit code 65), or it cannot be used (74).</exception>
+    /// <summary>Creates the keeper directory if it does not exist yet, and locks it.</summary>
+    /// <param name="consumers">Creates the component that does the keeper's job for resources served by client applications.</param>
+    /// <exception cref="StartException">Another daemon has locked the directory (exit code 65), or the directory is unusable (exit code 74).</exception>
     public static KeeperPlace Take(string directory, Func<LeasePage, ConsumerHost?> consumers)
     {
         try
         {
             Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            var taken = DurableDirectory.Open(Path.Combine(directory, LockDirectory), "new", "Name another directory with --keeper-dir DIR.", out var owner)
-                ?? throw new StartException(ExitCode.BadState, $"{directory}: the keeper there serves another membershipd (process {owner}), and a keeper serves one. This one does not start. "
-                    + "Fix: give it a keeper of its own, membership-keeper --dir DIR, and name that with --keeper-dir DIR.");
+            var taken = DurableDirectory.Open(Path.Combine(directory, LockDirectory), "new", "Choose another directory with --keeper-dir DIR.", out var owner)
+                ?? throw new StartException(ExitCode.BadState, $"{directory}: this keeper is already used by another membershipd (process {owner}). A keeper can serve only one daemon, so this daemon will not start. "
+                    + "Fix: start a separate keeper with membership-keeper --dir DIR, and start this daemon with --keeper-dir DIR.");
             var lease = LeasePage.Create(KeeperDirectory.Lease(directory));
             return new KeeperPlace(taken, new ResourceFeed(lease, consumers(lease), new KeptWords(Path.Combine(directory, KeptWords.FileName), KeptWords.ThisMachine())));
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.InputOutput, $"the keeper's directory {directory} cannot be used: {unusable.Message} Name another one with --keeper-dir DIR.");
+            throw new StartException(ExitCode.InputOutput, $"the keeper directory {directory} cannot be used: {unusable.Message} Choose another directory with --keeper-dir DIR.");
         }
     }
 
-    /// <summary>Another daemon may take it.</summary>
+    /// <summary>Releases the directory, so that another daemon can lock it.</summary>
     public void Dispose()
     {
         Feed.Dispose();

@@ -5,13 +5,13 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>What the devices of a machine said, as its keeper hears it.</summary>
-/// <param name="State">Unknown also when the keeper does not answer.</param>
-/// <param name="Reason">A sentence for the operator.</param>
-/// <param name="Silent">Devices that did not say whether they give power, and why, a sentence; null: each did, or none was asked.</param>
+/// <summary>The result of a request to a node's fence devices, as returned by the local keeper.</summary>
+/// <param name="State">The target's power state. It is also unknown if the keeper does not respond.</param>
+/// <param name="Reason">An explanation for the operator.</param>
+/// <param name="Silent">A message that lists the devices that reported no power state, and why. Null if all devices responded or none was queried.</param>
 internal sealed record PowerReport(PowerState State, string Reason, string? Silent)
 {
-    /// <summary>The same for the node.</summary>
+    /// <summary>The power state, converted to the type that the node's failover logic uses.</summary>
     public PowerAnswer Answer => State switch
     {
         PowerState.On => PowerAnswer.On,
@@ -20,32 +20,32 @@ internal sealed record PowerReport(PowerState State, string Reason, string? Sile
     };
 }
 
-/// <summary>Has the keeper of this machine ask the power devices of others, or switch them, and remembers what they said.</summary>
-/// <param name="time">Measures how long it may take.</param>
+/// <summary>Queries and operates other nodes' fence devices through the local keeper, and caches the results.</summary>
+/// <param name="time">The clock for timeouts.</param>
 internal sealed class KeeperPower(TimeProvider time)
 {
-    /// <summary>The keeper ends an order in time. One that is silent for longer is frozen, or gone.</summary>
+    /// <summary>Extra time allowed for the keeper's response. The keeper enforces each command's deadline, so a longer silence means that it is frozen or gone.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<PowerReport?>> _asked = [];   // null: the connection was lost
-    private readonly ConcurrentDictionary<string, PowerReport> _last = [];   // by the machine
-    private readonly ConcurrentDictionary<string, long> _known = [];          // when
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<PowerReport?>> _asked = [];   // the result is null if the connection was lost
+    private readonly ConcurrentDictionary<string, PowerReport> _last = [];   // the latest result, by node name
+    private readonly ConcurrentDictionary<string, long> _known = [];          // by node name: when its devices last reported a power state
     private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _send;
     private volatile string _whyNot = "the keeper of this machine is not there";
     private ulong _number;
 
-    /// <summary>Devices that cut the power after the attempt had ended.</summary>
+    /// <summary>Tracks fence devices that cut the power after the fencing attempt had ended.</summary>
     public LatePowerOffs LateOffs { get; } = new(time);
 
-    /// <summary>A keeper has said who it is.</summary>
-    /// <param name="send">Sends it a command, false when the connection is lost; null: it is an older one.</param>
+    /// <summary>Called when a keeper has connected and identified itself.</summary>
+    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.</param>
     public void Begin(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
         if (send is null) _whyNot = "the keeper of this machine is older than its daemon, and speaks to no devices. Restart membership-keeper";
         Volatile.Write(ref _send, send);
     }
 
-    /// <summary>Its connection is lost, and with it the answers.</summary>
+    /// <summary>Called when the connection to the keeper is lost. Pending requests complete without a result.</summary>
     public void End()
     {
         _whyNot = "the keeper of this machine is not there";
@@ -53,25 +53,25 @@ internal sealed class KeeperPower(TimeProvider time)
         foreach (var asked in _asked.Values) asked.TrySetResult(null);
     }
 
-    /// <summary>An answer.</summary>
+    /// <summary>Completes the pending request that a keeper response belongs to.</summary>
     public void Take(KeeperEvent.Powered powered)
     {
         if (_asked.TryGetValue(powered.Number, out var asked)) asked.TrySetResult(new PowerReport(powered.State, powered.Reason, powered.Silent));
     }
 
-    /// <summary>What the devices of a machine said last when this machine asked; null: it has not asked, or its keeper did not answer.</summary>
+    /// <summary>Returns the last result from a node's fence devices, or null if this node has not queried them or the keeper did not respond.</summary>
     public PowerReport? LastOf(string node) => _last.GetValueOrDefault(node);
 
-    /// <summary>Since the devices of a machine said last, to this machine, whether it has power; null: they never did.</summary>
+    /// <summary>Returns the time since a node's fence devices last reported a power state to this node, or null if they never have.</summary>
     public TimeSpan? SinceAnswer(string node) => _known.TryGetValue(node, out var at) ? time.GetElapsedTime(at) : null;
 
-    /// <summary>For an operator, who needs no lease.</summary>
+    /// <summary>Executes a fence device action on behalf of an operator. Such an action needs no lease.</summary>
     public Task<PowerReport> AskAsync(NodeConfiguration machine, PowerAction action, CancellationToken cancellationToken) =>
         AskAsync(Order(machine, action, LeasePage.Now + (machine.OffWithin.Ticks * TimeSpan.NanosecondsPerTick), null), cancellationToken);
 
-    /// <summary>An order that has no number yet.</summary>
-    /// <param name="until">On the clock of <see cref="LeasePage.Now"/>.</param>
-    /// <param name="breaks">Of the lease by which the cluster gives it; null: it needs none.</param>
+    /// <summary>Creates a keeper command for a node's fence devices. Its request number is assigned when it is sent.</summary>
+    /// <param name="until">The command's deadline, on the clock of <see cref="LeasePage.Now"/>.</param>
+    /// <param name="breaks">The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.</param>
     public static KeeperCommand.Power Order(NodeConfiguration machine, PowerAction action, long until, long? breaks) => new(
         0, machine.Name, action, [.. machine.Fence.Select(static level => level.Select(DeviceOf).ToList())], until, breaks);
 
@@ -79,7 +79,7 @@ internal sealed class KeeperPower(TimeProvider time)
     {
         var files = new Dictionary<string, string>(device.SecretFiles);
         if (device.SecretFile is { } file) files[device.SecretFileParameter] = file;
-        files.Remove(FenceAgents.Password, out var password);   // has a field of its own, which older keepers know
+        files.Remove(FenceAgents.Password, out var password);   // the password has its own field, which older keepers also understand
         return new PowerDevice(device.Agent, device.Parameters, password, (long)device.OffWithin.TotalMilliseconds)
         {
             SecretFiles = files,
@@ -89,7 +89,7 @@ internal sealed class KeeperPower(TimeProvider time)
         };
     }
 
-    /// <summary>Has it done, and waits for the answer as long as the order lasts.</summary>
+    /// <summary>Sends a command to the keeper and waits for the result until the command's deadline has passed.</summary>
     public async Task<PowerReport> AskAsync(KeeperCommand.Power order, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();
@@ -97,7 +97,8 @@ internal sealed class KeeperPower(TimeProvider time)
         var answer = _asked[number] = new TaskCompletionSource<PowerReport?>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            // Asked for before the connection is looked at: the loss of one that is there ends the wait. A frozen keeper takes nothing when its socket is full.
+            // The request is registered before the connection is checked, so that losing the connection always ends the wait.
+            // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
             if (Volatile.Read(ref _send) is not { } send) return Nobody(_whyNot);
             var sent = send(order with { Number = number }, cancellationToken).AsTask();
             if (!await sent.WaitAsync(Patience, time, cancellationToken)) return Nobody(_whyNot);

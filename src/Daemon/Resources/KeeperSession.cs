@@ -9,32 +9,33 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Carries orders of the node to the keeper of this machine and its answers back, one connection after the other.</summary>
-/// <param name="directory">Where the keeper is.</param>
-/// <param name="node">Name of this node.</param>
-/// <param name="self">Its number.</param>
-/// <param name="boot">Names this run of the daemon.</param>
-/// <param name="host">The ring thread.</param>
-/// <param name="feed">What it says.</param>
-/// <param name="watchdog">That of this machine, as the configuration in force has it; null: none.</param>
-/// <param name="launcher">Starts a keeper where none listens; null: the service manager does.</param>
-/// <param name="logger">Says when the keeper comes and goes.</param>
-/// <param name="time">Paces the attempts.</param>
+/// <summary>Maintains the connection to the local keeper. Forwards the node's commands to the keeper and the keeper's events to the node, and reconnects after a loss.</summary>
+/// <param name="directory">The keeper's directory, which contains its socket.</param>
+/// <param name="node">The name of the local node.</param>
+/// <param name="self">The id of the local node.</param>
+/// <param name="boot">The incarnation id, which identifies this run of the daemon.</param>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="feed">Provides the ring thread's commands for the keeper.</param>
+/// <param name="watchdog">Returns this node's watchdog settings from the active configuration, or null if it has none.</param>
+/// <param name="launcher">Starts a keeper if none is listening. Null if the service manager starts the keeper.</param>
+/// <param name="logger">Logs when the keeper connects and disconnects.</param>
+/// <param name="time">The clock that schedules reconnection attempts.</param>
 internal sealed class KeeperSession(
     string directory, string node, NodeId self, string boot, RingHost host, ResourceFeed feed, Func<WatchdogConfiguration?> watchdog, KeeperLauncher? launcher, ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A keeper that is started anew comes back in this time and says what it has. One that does not, though it may take the connection, does not answer: the others need not wait for its word any more.</summary>
+    /// <summary>The time within which a restarted keeper must reconnect and list its resources.</summary>
+    /// <remarks>After this time the keeper counts as unresponsive, even if it accepts connections, and the other members stop waiting for its report.</remarks>
     private static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(3);
 
-    /// <summary>The first look takes no longer, as far as this node waits for it.</summary>
+    /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan LookMax = TimeSpan.FromSeconds(1);
 
     private long _lostAt;
-    private bool _isGone;   // the node expects one as soon as it starts
+    private bool _isGone;   // initially false, because the node expects a keeper from startup
 
-    /// <summary>Connects, again and again, until cancelled.</summary>
+    /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -56,11 +57,11 @@ internal sealed class KeeperSession(
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 
-    /// <summary>For so long it may still be silent.</summary>
+    /// <summary>The time left before a silent keeper counts as unresponsive.</summary>
     private TimeSpan Patience => GoneAfter - time.GetElapsedTime(_lostAt);
 
     private async Task GiveUpAsync(CancellationToken cancellationToken)
@@ -71,7 +72,7 @@ internal sealed class KeeperSession(
         await host.ActAsync(loop => loop.Node.OnKeeper(loop.Now, null, loop), cancellationToken);
     }
 
-    /// <summary>One connection from hello to its loss. False: there was none.</summary>
+    /// <summary>Handles one connection from the handshake until it is lost. Returns false if no keeper completed the handshake.</summary>
     private async Task<bool> ServeAsync(CancellationToken cancellationToken)
     {
         KeeperLink link;
@@ -107,7 +108,7 @@ internal sealed class KeeperSession(
                     feed.Power.Begin(first.Fences ? link.SendAsync : null);
                 }
 
-                if (events.Current is KeeperEvent.Leaving) work.Add(Essential(LetGoAsync(link, ended.Token)));   // what it says meanwhile is heard
+                if (events.Current is KeeperEvent.Leaving) work.Add(Essential(LetGoAsync(link, ended.Token)));   // not awaited, so that keeper events are still processed meanwhile
                 else if (events.Current is KeeperEvent.Probed probed) feed.Probes.Take(probed);
                 else if (events.Current is KeeperEvent.Powered powered) feed.Power.Take(powered);
                 else if (events.Current is KeeperEvent.Seen seen) await lookout.TakeAsync(seen, cancellationToken);
@@ -124,19 +125,19 @@ internal sealed class KeeperSession(
             feed.Power.End();
             await ended.CancelAsync();
             await Task.WhenAll(work);
-            await host.ActAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);   // after the last word of this connection, and before the next one takes orders
+            await host.ActAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);   // must follow this connection's last event and precede the next connection's first command
             return wasThere;
         }
     }
 
-    /// <summary>The task is awaited only when the connection ends, which may be never: its failure must stop the daemon at once.</summary>
+    /// <summary>Makes a failure of the task stop the daemon immediately. The task is otherwise awaited only when the connection ends, which may never happen.</summary>
     private static Task Essential(Task work)
     {
         work.StopOnFailure("the session with the keeper");
         return work;
     }
 
-    /// <summary>The first word of a connection comes while this node is patient. A frozen keeper takes connections and says nothing; the word may still come when it wakes.</summary>
+    /// <summary>Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections but sends nothing until it resumes.</summary>
     private async Task<bool> ComesInTimeAsync(Task first, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -154,20 +155,20 @@ internal sealed class KeeperSession(
             {
                 while (orders.TryRead(out var order))
                 {
-                    if (order is KeeperCommand.Announce && feed.KeeperVersion is null) continue;   // an older keeper does not know it
+                    if (order is KeeperCommand.Announce && feed.KeeperVersion is null) continue;   // an older keeper does not support this command
                     if (!await link.SendAsync(ProgramVariables.AddTo(order, node), cancellationToken)) return;
                 }
             }
 
-            await link.DisposeAsync();   // orders were lost: the next connection compares all there is
+            await link.DisposeAsync();   // commands were dropped; reconnecting resynchronizes the full state
         }
         catch (OperationCanceledException)
         {
-            // The connection is over.
+            // The connection has ended.
         }
     }
 
-    /// <summary>The keeper is to end for good: what it has is stopped and starts elsewhere. What an operator holds stays as it is, and is not waited for.</summary>
+    /// <summary>Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold are left as they are and not waited for.</summary>
     private async Task LetGoAsync(KeeperLink link, CancellationToken cancellationToken)
     {
         try
@@ -179,11 +180,14 @@ internal sealed class KeeperSession(
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The keeper has ended, or the daemon does.
+            // The keeper has exited, or the daemon is stopping.
         }
     }
 
-    /// <summary>A keeper that has nothing first looks what runs here without it, as after a boot, and arms the watchdog: nothing starts elsewhere before that is known. One that has something is heard at once, before its lease ends.</summary>
+    /// <summary>Passes the keeper's initial resource list to the node.</summary>
+    /// <remarks>
+    /// If the keeper holds nothing, as after a reboot, this first waits for the scan for unmanaged resources and for the watchdog to be armed, so that nothing starts elsewhere before those results are known. If the keeper holds resources, they are reported immediately, before their lease expires.
+    /// </remarks>
     private async Task GreetAsync(KeeperEvent.Holding holding, KeeperWatchdog guard, Task first, CancellationToken cancellationToken)
     {
         try
@@ -193,7 +197,7 @@ internal sealed class KeeperSession(
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The connection is over, or the daemon.
+            // The connection has ended, or the daemon is stopping.
         }
     }
 
@@ -218,11 +222,11 @@ internal sealed class KeeperSession(
             case KeeperEvent.Rejected rejected:
                 KeeperSessionLog.Rejected(logger, node, rejected.Reason);
                 return Task.CompletedTask;
-            default: throw new System.Diagnostics.UnreachableException($"the keeper said {told}");
+            default: throw new System.Diagnostics.UnreachableException($"unexpected keeper event: {told}");
         }
     }
 
-    /// <summary>First how starts ended that the node has not heard of, then what is there: what is in neither it counts as lost.</summary>
+    /// <summary>Reports the keeper's state to the node: first the resources that ended without the node's knowledge, then those still active. The node treats all others as lost.</summary>
     private void Tell(RingLoop loop, KeeperEvent.Holding holding)
     {
         loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(holding.WatchdogMs), loop);

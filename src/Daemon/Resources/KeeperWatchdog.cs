@@ -5,27 +5,27 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Has the keeper arm the watchdog that the configuration names for this machine, and tells the node when it may be counted on. One connection long.</summary>
-/// <param name="node">Name of this node.</param>
-/// <param name="link">To the keeper.</param>
-/// <param name="host">The ring thread, which tells the others.</param>
-/// <param name="feed">Keeps the keeper's word for the screens.</param>
-/// <param name="wanted">What the configuration in force says; null: none.</param>
-/// <param name="time">Paces the looks at it.</param>
+/// <summary>Asks the keeper to arm this host's configured watchdog, and notifies the node when the watchdog can be relied on. An instance lasts for one keeper connection.</summary>
+/// <param name="node">The name of the local node.</param>
+/// <param name="link">The connection to the keeper.</param>
+/// <param name="host">Runs work on the ring thread, which announces the watchdog to the other members.</param>
+/// <param name="feed">Stores the keeper's watchdog status for status output.</param>
+/// <param name="wanted">Returns the watchdog settings from the active configuration, or null if there are none.</param>
+/// <param name="time">The clock that schedules the checks for changed settings.</param>
 internal sealed class KeeperWatchdog(string node, KeeperLink link, RingHost host, ResourceFeed feed, Func<WatchdogConfiguration?> wanted, ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _milliseconds;   // of the watchdog, as the keeper said last
+    private long _milliseconds;   // the watchdog timeout that the keeper last reported
 
-    /// <summary>Completes with the first answer.</summary>
+    /// <summary>Completes when the keeper first reports the watchdog status.</summary>
     public Task First => _first.Task;
 
-    /// <summary>The first word of the keeper as it is now: the watchdog may have been armed since.</summary>
+    /// <summary>Returns the keeper's initial report with the current watchdog timeout, because the watchdog may have been armed since that report.</summary>
     public KeeperEvent.Holding Renew(KeeperEvent.Holding holding) => holding with { WatchdogMs = Volatile.Read(ref _milliseconds) };
 
-    /// <summary>The keeper has armed it, or says why not.</summary>
+    /// <summary>Handles the keeper's report that it has armed the watchdog, or why it has not.</summary>
     public async Task TakeAsync(KeeperEvent.Guarded guarded, CancellationToken cancellationToken)
     {
         Volatile.Write(ref _milliseconds, guarded.WatchdogMs);
@@ -36,14 +36,14 @@ internal sealed class KeeperWatchdog(string node, KeeperLink link, RingHost host
         _first.TrySetResult();
     }
 
-    /// <summary>Until cancelled, or the connection is lost.</summary>
-    /// <param name="holding">The first word of the keeper: what one before it has armed.</param>
+    /// <summary>Keeps the keeper's watchdog settings in line with the configuration until cancelled or disconnected.</summary>
+    /// <param name="holding">The keeper's initial report, which includes a watchdog that was armed earlier.</param>
     public async Task RunAsync(KeeperEvent.Holding holding, CancellationToken cancellationToken)
     {
         Volatile.Write(ref _milliseconds, holding.WatchdogMs);
         if (!holding.Fences)
         {
-            _first.SetResult();   // an older keeper knows of no watchdog
+            _first.SetResult();   // an older keeper does not support watchdogs
             return;
         }
 
@@ -56,14 +56,14 @@ internal sealed class KeeperWatchdog(string node, KeeperLink link, RingHost host
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The connection is over, or the daemon.
+            // The connection has ended, or the daemon is stopping.
         }
     }
 
     private async Task<WatchdogConfiguration?> NameAsync(WatchdogConfiguration? before, CancellationToken cancellationToken)
     {
         var watchdog = wanted();
-        // One that is disarmed must not be counted on: that is said first.
+        // The cluster must never rely on a disarmed watchdog, so the node is notified before the keeper disarms it.
         if (watchdog is null || (before is not null && before.Device != watchdog.Device))
         {
             Volatile.Write(ref _milliseconds, 0);

@@ -6,14 +6,15 @@ using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>The nodes of which operators vouch that they are down, kept for the next daemon of this machine: else each restart of the daemon would ask them anew.</summary>
+/// <summary>Stores the nodes that operators have confirmed down, for the next daemon run on this host. Otherwise operators would have to confirm again after every daemon restart.</summary>
 /// <remarks>
-/// A mapped page: written in the input that changes them, and never waiting for a disk. It is worth nothing after a start of this machine, or of the container that it is: the other one may have been switched on meanwhile,
-/// and its operator has vouched for this one. So it names the boot and the start of process 1.
+/// The store is a memory-mapped page, so it is updated in the same step that changes the confirmations and never waits for the disk.
+/// Its content is invalid after this host or container restarts: the other node may have been powered on meanwhile, and an operator there may have confirmed this node down.
+/// The page therefore records the kernel's boot id and the start time of PID 1.
 /// </remarks>
 internal sealed class KeptWords : IDisposable
 {
-    /// <summary>In the directory of the keeper.</summary>
+    /// <summary>The name of the file in the keeper directory.</summary>
     public const string FileName = "confirmed-down";
 
     private const int PageBytes = 4096;
@@ -26,14 +27,14 @@ internal sealed class KeptWords : IDisposable
     private readonly MemoryMappedViewAccessor _page;
     private List<Absence> _words = [];
 
-    /// <param name="path">Of the page; made where there is none.</param>
-    /// <param name="machine">Names this run of the machine.</param>
+    /// <param name="path">The path of the page file, which is created if it does not exist.</param>
+    /// <param name="machine">Identifies the current boot of this host or container.</param>
     /// <exception cref="IOException">The file cannot be used.</exception>
     public KeptWords(string path, byte[] machine)
     {
         using (var file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite))
         {
-            if (file.Length < PageBytes) file.Write(new byte[PageBytes]);   // has room on the disk from here on
+            if (file.Length < PageBytes) file.Write(new byte[PageBytes]);   // allocates the disk space now, so that later writes cannot run out of it
         }
 
         _file = MemoryMappedFile.CreateFromFile(path, FileMode.Open, null, PageBytes);
@@ -45,25 +46,25 @@ internal sealed class KeptWords : IDisposable
         _page.WriteArray(MachineOffset, machine, 0, machine.Length);
     }
 
-    /// <summary>What an earlier daemon of this run of the machine kept.</summary>
+    /// <summary>The confirmations that an earlier daemon run stored during the current boot of this host.</summary>
     public IReadOnlyList<Absence> Earlier { get; } = [];
 
-    /// <summary>Names this run of the machine: its boot, and where it is a container the start of its first process.</summary>
+    /// <summary>Returns an id for the current boot: the kernel's boot id plus the start time of PID 1, which distinguishes container restarts.</summary>
     public static byte[] ThisMachine()
     {
         var boot = Guid.Parse(File.ReadAllText("/proc/sys/kernel/random/boot_id")).ToByteArray();
         var status = File.ReadAllText("/proc/1/stat");
-        var started = ulong.Parse(status[(status.LastIndexOf(')') + 2)..].Split(' ')[19], CultureInfo.InvariantCulture);   // field 22; a name with blanks may stand before
+        var started = ulong.Parse(status[(status.LastIndexOf(')') + 2)..].Split(' ')[19], CultureInfo.InvariantCulture);   // field 22; the process name before it may contain spaces
         return [.. boot, .. MemoryMarshal.AsBytes([started])];
     }
 
-    /// <summary>Ring thread: these count, and no others.</summary>
+    /// <summary>Replaces the stored confirmations. Called on the ring thread.</summary>
     public void Keep(IReadOnlyList<Absence> words)
     {
         if (!words.SequenceEqual(_words)) Write([.. words.Take(WordsMax)]);
     }
 
-    /// <summary>Ring thread: these nodes are here. What was said of them is void before they can begin anything.</summary>
+    /// <summary>Removes the confirmations of nodes that are present again, before those nodes can start anything. Called on the ring thread.</summary>
     public void Forget(IReadOnlyCollection<NodeId> here)
     {
         if (_words.Exists(word => here.Contains(word.Node))) Write(_words.FindAll(word => !here.Contains(word.Node)));
@@ -83,7 +84,7 @@ internal sealed class KeptWords : IDisposable
         return words;
     }
 
-    /// <summary>Who is killed in the middle of it leaves none.</summary>
+    /// <summary>Writes the confirmations. The count is zeroed first and set last, so a process killed in between leaves an empty list.</summary>
     private void Write(List<Absence> words)
     {
         _page.Write(0, 0);

@@ -3,15 +3,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Notices fence devices that cut the power after the fencing attempt had ended. Thread-safe.</summary>
-/// <param name="time">Measures how late.</param>
+/// <summary>Detects fence devices that cut the power only after the fencing attempt had ended. Thread-safe.</summary>
+/// <param name="time">The clock that measures the delay.</param>
 internal sealed class LatePowerOffs(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Attempt> _unconfirmed = [];
     private readonly Dictionary<string, TimeSpan> _late = [];
 
-    /// <summary>By node name: from the start of the attempt until the node was found off. A timely attempt clears it.</summary>
+    /// <summary>By node name: the time from the start of the attempt until the node was found powered off. A timely power-off removes the entry.</summary>
     public IReadOnlyDictionary<string, TimeSpan> All
     {
         get
@@ -20,10 +20,10 @@ internal sealed class LatePowerOffs(TimeProvider time)
         }
     }
 
-    /// <summary>Takes the keeper's answer to an order.</summary>
-    /// <param name="order">What the keeper was asked for.</param>
-    /// <param name="sent">Timestamp of the order.</param>
-    /// <param name="report">The answer.</param>
+    /// <summary>Records the keeper's result for a fence device command.</summary>
+    /// <param name="order">The command that was sent to the keeper.</param>
+    /// <param name="sent">The timestamp at which the command was sent.</param>
+    /// <param name="report">The keeper's result.</param>
     public void Note(KeeperCommand.Power order, long sent, PowerReport report)
     {
         lock (_gate)
@@ -44,14 +44,14 @@ internal sealed class LatePowerOffs(TimeProvider time)
 
     private void NoteOff(KeeperCommand.Power order)
     {
-        // If the agent returned at once and a second "off" worked, the device had ignored the first one: it is not slow.
+        // If the agent returned immediately and a second "off" command worked, the device ignored the first command and is not slow.
         if (_unconfirmed.Remove(order.Node, out var attempt) && (attempt.HasWaited || order.Action == PowerAction.Status))
             _late[order.Node] = time.GetElapsedTime(attempt.Sent);
         else if (order.Action == PowerAction.Off) _late.Remove(order.Node);
     }
 
-    /// <summary>An attempt that reached all devices and left the node on.</summary>
-    /// <param name="Sent">Timestamp of its order.</param>
-    /// <param name="HasWaited">The agent used at least half of its time.</param>
+    /// <summary>A fencing attempt that reached all devices but left the node powered on.</summary>
+    /// <param name="Sent">The timestamp at which the command was sent.</param>
+    /// <param name="HasWaited">True if the agent used at least half of its timeout.</param>
     private readonly record struct Attempt(long Sent, bool HasWaited);
 }

@@ -3,22 +3,22 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Has the keeper look for what runs on this machine though the cluster has not started it: when it answers, in each new view and every ten seconds.</summary>
-/// <param name="node">Name of this node.</param>
-/// <param name="link">To the keeper.</param>
-/// <param name="host">The ring thread, which knows what to look for.</param>
-/// <param name="feed">Tells of new views.</param>
-/// <param name="time">Paces it.</param>
+/// <summary>Asks the keeper to scan this host for resources that are running although the cluster did not start them. Scans when the keeper connects, in each new view and every ten seconds.</summary>
+/// <param name="node">The name of the local node.</param>
+/// <param name="link">The connection to the keeper.</param>
+/// <param name="host">Runs work on the ring thread, which provides the resources to scan for.</param>
+/// <param name="feed">Signals new views.</param>
+/// <param name="time">The clock that schedules the scans.</param>
 internal sealed class LookoutOrders(string node, KeeperLink link, RingHost host, ResourceFeed feed, TimeProvider time)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes with the first answer.</summary>
+    /// <summary>Completes when the first scan result arrives.</summary>
     public Task First => _first.Task;
 
-    /// <summary>The keeper has looked.</summary>
+    /// <summary>Passes a scan result from the keeper to the node.</summary>
     public async Task TakeAsync(KeeperEvent.Seen seen, CancellationToken cancellationToken)
     {
         feed.Remarks = seen.Remarks ?? [];
@@ -26,7 +26,7 @@ internal sealed class LookoutOrders(string node, KeeperLink link, RingHost host,
         _first.TrySetResult();
     }
 
-    /// <summary>Until cancelled, or the connection is lost.</summary>
+    /// <summary>Requests scans until cancelled or disconnected.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -36,7 +36,7 @@ internal sealed class LookoutOrders(string node, KeeperLink link, RingHost host,
                 var era = feed.States.Current?.State.Place.Era;
                 foreach (var spec in await host.QueryAsync(static ring => ring.Node.SoughtResources, cancellationToken))
                 {
-                    var start = (KeeperCommand.Start)ProgramVariables.AddTo(new KeeperCommand.Start(spec.Name, 0, spec.Type, spec.Settings, 0), node);   // its script may look at them
+                    var start = (KeeperCommand.Start)ProgramVariables.AddTo(new KeeperCommand.Start(spec.Name, 0, spec.Type, spec.Settings, 0), node);   // the resource's script may read these environment variables
                     if (!await link.SendAsync(new KeeperCommand.Seek(start.Name, start.Type, start.Settings), cancellationToken)) return;
                 }
 
@@ -46,7 +46,7 @@ internal sealed class LookoutOrders(string node, KeeperLink link, RingHost host,
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The connection is over, or the daemon.
+            // The connection has ended, or the daemon is stopping.
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class LookoutOrders(string node, KeeperLink link, RingHost host,
         using var rest = new CancellationTokenSource(Pace, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(rest.Token, cancellationToken);
         for (var revision = feed.States.LastRevision; !either.IsCancellationRequested && feed.States.Current?.State.Place.Era == era; revision = feed.States.LastRevision)
-            await feed.States.WaitAsync(revision, either.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // the time is over
+            await feed.States.WaitAsync(revision, either.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // cancellation here normally means that the scan interval has elapsed
         cancellationToken.ThrowIfCancellationRequested();
     }
 }

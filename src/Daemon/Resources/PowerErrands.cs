@@ -7,19 +7,19 @@ using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Carries what the node wants of the power of other machines to the keeper, and the answers back.</summary>
+/// <summary>Queues the node's fencing tasks for the keeper and returns their results to the node.</summary>
 internal sealed class PowerErrands
 {
-    /// <summary>That wait to be taken: there is one for each machine at most. What finds no room is not answered, and the node goes on without.</summary>
+    /// <summary>The queue capacity. There is at most one task per node. A task that does not fit is dropped without a result, and the node continues without it.</summary>
     private const int OrdersMax = 1024;
 
     private readonly Channel<Errand> _given = Channel.CreateBounded<Errand>(new BoundedChannelOptions(OrdersMax) { SingleReader = true, SingleWriter = true });
 
-    /// <summary>Ring thread.</summary>
-    /// <param name="breaks">Of the lease by which it is given; null: it needs none.</param>
+    /// <summary>Queues a fencing task. Called on the ring thread.</summary>
+    /// <param name="breaks">The lapse count of the lease under which the task is issued, or null if the task needs no lease.</param>
     public void Give(PowerOrder order, long? breaks) => _given.Writer.TryWrite(new Errand(order, LeasePage.Now + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), breaks));
 
-    /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
+    /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(RingHost host, KeeperPower power, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)
     {
         List<Task> under = [];
@@ -37,7 +37,7 @@ internal sealed class PowerErrands
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops. What the cluster has ordered goes on while the lease does.
+            // The daemon is stopping. The keeper continues the tasks that it already has while the lease is valid.
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class PowerErrands
         PowerDeed.Ask => PowerAction.Status,
         PowerDeed.SwitchOff => PowerAction.Off,
         PowerDeed.SwitchOn => PowerAction.On,
-        _ => throw new System.Diagnostics.UnreachableException($"a deed that is none: {deed}"),
+        _ => throw new System.Diagnostics.UnreachableException($"unknown fence action: {deed}"),
     };
 
     private sealed record Errand(PowerOrder Order, long Until, long? Breaks);

@@ -1,19 +1,19 @@
 namespace Membership.Daemon.Resources;
 
-/// <summary>Which probes count as failed. One lost packet is no failure: what has changed counts when it ends alike twice. What is not known changes nothing.</summary>
+/// <summary>Tracks which probes count as failed. A probe changes state only after two consecutive equal results, so one lost packet is not a failure. Unknown results are ignored.</summary>
 internal sealed class ProbeRecord
 {
     private Dictionary<string, bool> _last = [];
 
-    /// <summary>Those that count as failed, in the order in which they were run.</summary>
+    /// <summary>The probes that currently count as failed, in the order in which they were run.</summary>
     public IReadOnlyList<string> Failed { get; private set; } = [];
 
-    /// <summary>Takes how all of them ended this time; true: other ones count as failed now.</summary>
+    /// <summary>Applies the results of one probe round. Returns true if the set of failed probes has changed.</summary>
     public bool Take(IReadOnlyList<(string Probe, bool? Fails)> outcomes)
     {
         string[] failed = [.. outcomes.Where(each => each.Fails is { } fails && _last.GetValueOrDefault(each.Probe, fails) == fails ? fails : Failed.Contains(each.Probe)).Select(static each => each.Probe)];
         _last = outcomes.Select(each => (each.Probe, Fails: each.Fails ?? (_last.TryGetValue(each.Probe, out var before) ? before : null)))
-            .Where(static each => each.Fails is not null).ToDictionary(static each => each.Probe, static each => each.Fails!.Value);   // just looked at
+            .Where(static each => each.Fails is not null).ToDictionary(static each => each.Probe, static each => each.Fails!.Value);   // not null: checked by the Where clause
         var isOther = !failed.SequenceEqual(Failed);
         Failed = failed;
         return isOther;

@@ -4,11 +4,11 @@ using Membership.Daemon.Witness.Client;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Has the probes of all resources run on this machine, whether or not one of them runs here, and tells the node which fail.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="states">Has the resources in force.</param>
-/// <param name="keeper">Runs them outside of this daemon's sandbox.</param>
-/// <param name="time">Paces the runs.</param>
+/// <summary>Runs the probes (health checks) of all resources on this host, including resources that run elsewhere, and reports the failing probes to the node.</summary>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="states">Provides the active resource definitions.</param>
+/// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
+/// <param name="time">The clock that schedules the probe rounds.</param>
 internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperProbes keeper, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -16,12 +16,12 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
 
     private readonly ProbeRecord _record = new();
 
-    /// <summary>Runs them again and again, until cancelled.</summary>
+    /// <summary>Runs the probes periodically until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await keeper.First.WaitAsync(cancellationToken);   // nothing starts here before
+            await keeper.First.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
             while (true)
             {
                 var probes = (states.Current?.State.Resources ?? []).SelectMany(static resource => resource.Spec.Probes).Distinct().Order(StringComparer.Ordinal).ToList();
@@ -31,7 +31,7 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 
@@ -42,7 +42,7 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
         await host.ActAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
-    /// <summary>Null: nobody knows, because the keeper is away or frozen. An older one leaves it to the daemon.</summary>
+    /// <summary>Returns whether a probe fails, or null if the keeper is disconnected or frozen. With a keeper too old to support probes, the daemon runs the probe itself.</summary>
     private async Task<bool?> FailsAsync(string probe, CancellationToken cancellationToken) => keeper.IsOlder
         ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Split(' ')], Timeout), time, cancellationToken) is not null
         : !await keeper.SucceedsAsync(probe.Split(' '), Timeout, cancellationToken);

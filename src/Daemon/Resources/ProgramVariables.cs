@@ -3,19 +3,19 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Tells a program that the cluster starts where it runs and as which resource.</summary>
+/// <summary>Adds the environment variables that give a cluster-started program its node name and resource name.</summary>
 internal static class ProgramVariables
 {
-    /// <summary>Name of the node.</summary>
+    /// <summary>The environment variable that holds the node name.</summary>
     public const string Node = "MEMBERSHIP_NODE";
 
-    /// <summary>Name of the resource.</summary>
+    /// <summary>The environment variable that holds the resource name.</summary>
     public const string Resource = "MEMBERSHIP_RESOURCE";
 
-    private const string Environment = "environment";   // of the settings of what runs a program, as the configuration writes it too
+    private const string Environment = "environment";   // the key in the resource's settings, spelled as in the configuration file
 
-    /// <summary>The order with these variables where it starts a program. Not part of the resource's description, which is the same on all nodes.</summary>
-    /// <remarks>A variable of the same name in the configuration stays as it is.</remarks>
+    /// <summary>Returns the command with these variables added if it starts a program. They are not in the resource definition, because that must be identical on all nodes.</summary>
+    /// <remarks>A variable of the same name in the configuration takes precedence.</remarks>
     public static KeeperCommand AddTo(KeeperCommand order, string node)
     {
         if (order is not KeeperCommand.Start { Type: "process" or "script" or "hook" } start || JsonNode.Parse(start.Settings) is not JsonObject settings) return order;

@@ -8,10 +8,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Resources as the API shows them: nodes by their names in every sentence.</summary>
+/// <summary>Converts the resource state to API messages, and replaces node ids in their texts with node names.</summary>
 internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQuorum names, QuorumHistory verdicts)
 {
-    private const string Exchange = "the members of a new view are telling each other what they know";
+    private const string Exchange = "the members are synchronizing their state after a membership change";
 
     public Proto.ResourceTable Of(KnownResources known)
     {
@@ -20,7 +20,7 @@ internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQu
         {
             Resources = { state.Resources.Select(resource => Of(Known(state, resource))) },
             Nodes = { configuration.Value.Nodes.Select(node => Of(known, node.Id, node.Name)), Removed(known.State).Select(node => Of(known, node, configuration.NameOrNumberOf(node))) },
-            Quorate = state.IsPrimary || (state.Resources.Count == 0 && IsQuorate),   // where there are none, nothing waits for quorum
+            Quorate = state.IsPrimary || (state.Resources.Count == 0 && IsQuorate),   // without resources there is no state to synchronize, so quorum alone decides
             Clear = state.IsClear,
             ClearForMs = known.ClearSince == 0 ? 0 : (Stopwatch.GetTimestamp() - known.ClearSince) / 1_000_000,
             Era = state.Place.Era,
@@ -29,18 +29,18 @@ internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQu
     }
 
     /// <summary>
-    /// A resource as far as this node can know of it. Without quorum another side may have it by now, and what was here has ended with the lease: it is stopped on this machine once its keeper has said so.
+    /// Adjusts a resource's status to what this node can know. Without quorum, another partition may have taken the resource over. A local instance ends when the lease expires, and is shown as stopped once the keeper has confirmed that.
     /// </summary>
     private ResourceStatus Known(FailoverState state, ResourceStatus resource)
     {
         if (state.IsPrimary || state.Here.Contains(resource.Spec.Name)) return resource;
-        if (IsQuorate) return resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"{Exchange}{(resource.Owner is { } before ? $"; it was on node {before}" : "")}" };
+        if (IsQuorate) return resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"{Exchange}{(resource.Owner is { } before ? $"; last known on node {before}" : "")}" };
         return resource.Owner is { } owner && owner == state.Self
-            ? resource with { State = ResourceState.Stopped, Owner = null, Wanted = null, Reason = $"it does not run on node {owner} any more: this side has no quorum; another side may run it" }
-            : resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"this side has no quorum and cannot know{(resource.Owner is { } last ? $"; it was on node {last} when it was last known" : "")}" };
+            ? resource with { State = ResourceState.Stopped, Owner = null, Wanted = null, Reason = $"stopped on node {owner} because this partition has no quorum; another partition may be running it" }
+            : resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"state unknown because this partition has no quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}" };
     }
 
-    /// <summary>Nodes that the configuration does not have any more, and of which there is something to say.</summary>
+    /// <summary>Returns the nodes that were removed from the configuration but are still awaited or confirmed down.</summary>
     private IEnumerable<NodeId> Removed(FailoverState state) =>
         state.Awaited.Select(static absence => absence.Node).Union(state.ConfirmedDown).Where(node => configuration.Value.Nodes.All(configured => configured.Id != node)).Order();
 
@@ -72,7 +72,7 @@ internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQu
         With = resource.Spec.With ?? "",
     };
 
-    /// <summary>Why a resource is where it is, from what the decision said of each node.</summary>
+    /// <summary>Explains a resource's placement, using the reason that the placement decision recorded for each node.</summary>
     public Proto.ExplainResourceResponse Explain(KnownResources known, ResourceStatus resource)
     {
         var seen = Known(known.State, resource);
@@ -98,7 +98,8 @@ internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQu
         MissingSinceUnixMs = MissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
     };
 
-    /// <summary>Since when its machine must have been without power, or started anew, for an operator to vouch that it runs nothing. This machine has run all that time: so of two that are cut from each other only one operator can say so.</summary>
+    /// <summary>Returns the time since which a node must have been powered off or rebooted for an operator to confirm it down, or null if the node is not awaited.</summary>
+    /// <remarks>The local host has been running for that whole time. So if two nodes are partitioned from each other, only one of them can truthfully be confirmed down.</remarks>
     private static DateTimeOffset? MissingSince(KnownResources known, NodeId node)
     {
         foreach (var (absence, since) in known.MissingSince)
@@ -115,27 +116,27 @@ internal sealed class ProtoResources(CurrentConfiguration configuration, ProtoQu
 
     private Proto.NodeChoice Choice(bool isDecided, ResourceStatus resource, NodeConfiguration node)
     {
-        if (!isDecided) return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Reason = IsQuorate ? Exchange : "this side has no quorum and decides nothing" };
+        if (!isDecided) return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Reason = IsQuorate ? Exchange : "this partition has no quorum and makes no placement decisions" };
         var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id).Select(static obstacle => obstacle.Reason).FirstOrDefault();
         var isChosen = resource.Wanted == node.Id;
-        var reason = isChosen ? resource.Reason : !IsPresent(node.Id) ? $"node {node.Id} is not there" : obstacle ?? $"node {node.Id} could run it";
+        var reason = isChosen ? resource.Reason : !IsPresent(node.Id) ? $"node {node.Id} is not a member" : obstacle ?? $"node {node.Id} is eligible";
         return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Chosen = isChosen, Possible = isChosen || (IsPresent(node.Id) && obstacle is null), Reason = names.WithNames(reason) };
     }
 
     private IEnumerable<string> Changes(KnownResources known, ResourceStatus resource)
     {
         var (state, name) = (known.State, resource.Spec.Name);
-        if (resource.IsStopped) yield return $"`mbr resource start {name}` lets it run again";
-        if (resource.IsHandsOff) yield return $"`mbr resource release {name}` lets the cluster decide about it again";
-        if (resource.MovedTo is { } moved) yield return $"when node {moved} cannot run it any more, that it was moved there is forgotten";
-        if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts)) yield return $"`mbr resource clear {name}` forgets its failures, so that it is tried again";
+        if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";
+        if (resource.IsHandsOff) yield return $"`mbr resource release {name}` lets the cluster manage it again";
+        if (resource.MovedTo is { } moved) yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
+        if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts)) yield return $"`mbr resource clear {name}` clears its failures and retries it";
         if (resource.LostWith is { } lost)
         {
             var since = MissingSince(known, lost) is { } time ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC") : "";
-            yield return $"when the machine of node {lost} has had no power, or was started anew,{since}, `mbr node confirm-down` for it lets {name} start elsewhere";
+            yield return $"if the host of node {lost} has been powered off or rebooted{since}, `mbr node confirm-down` for that node lets {name} start elsewhere";
         }
 
         foreach (var node in state.Standby.Where(node => configuration.Value.Find(node) is not null)) yield return $"`mbr node online` for node {node} lets resources run there again";
-        foreach (var node in state.WithoutKeeper) yield return $"a keeper on node {node} would let resources run there";
+        foreach (var node in state.WithoutKeeper) yield return $"starting the keeper on node {node} would let resources run there";
     }
 }

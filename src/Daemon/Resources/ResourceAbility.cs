@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Resources: what the cluster runs on exactly one node.</summary>
-/// <param name="node">This one.</param>
-/// <param name="start">What the file said when the daemon started.</param>
-/// <param name="feed">What the ring thread says about resources.</param>
-/// <param name="operations">What operators ask for.</param>
-/// <param name="keeper">Speaks with the keeper of this machine; null: this node has none.</param>
+/// <summary>Sets up the daemon's support for resources, which are services that the cluster runs on exactly one node.</summary>
+/// <param name="node">The local node.</param>
+/// <param name="start">The configuration that the daemon started with.</param>
+/// <param name="feed">Provides the resource state from the ring thread.</param>
+/// <param name="operations">Submits operator commands to the cluster.</param>
+/// <param name="keeper">The session with the local keeper, or null if this node has no keeper.</param>
 internal sealed class ResourceAbility(NodeHere node, ClusterConfiguration start, ResourceFeed feed, ResourceOperations operations, KeeperSession? keeper) : IAbility
 {
     public void Serve(IEndpointRouteBuilder services) => services.MapGrpcService(new ResourceApi(operations, node.Current, feed, new ProtoResources(node.Current, node.Sentences, node.Verdicts)));

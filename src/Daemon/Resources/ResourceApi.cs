@@ -10,21 +10,21 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>ResourceService of proto/membership/v1/resources.proto.</summary>
-/// <param name="operations">Orders what operators say.</param>
-/// <param name="configuration">Knows the nodes.</param>
-/// <param name="feed">What the ring thread says about resources.</param>
-/// <param name="protoResources">Shows them.</param>
+/// <summary>Implements ResourceService from proto/membership/v1/resources.proto.</summary>
+/// <param name="operations">Submits operator commands through the ring.</param>
+/// <param name="configuration">The active configuration, used to look up nodes.</param>
+/// <param name="feed">Provides the resource state from the ring thread.</param>
+/// <param name="protoResources">Converts the resource state to API messages.</param>
 internal sealed class ResourceApi(ResourceOperations operations, CurrentConfiguration configuration, ResourceFeed feed, ProtoResources protoResources) : Proto.ResourceService.ResourceServiceBase
 {
-    /// <summary>Watches open at a time.</summary>
+    /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
 
-    /// <summary>Programs that offer themselves at a time.</summary>
+    /// <summary>The maximum number of clients that can offer to serve resources at the same time.</summary>
     public const int ProgramsMax = 1024;
 
-    private readonly StreamGate _watches = new(WatchesMax, "resources are watched by");
-    private readonly StreamGate _programs = new(ProgramsMax, "resources are served by");
+    private readonly StreamGate _watches = new(WatchesMax, "resources are being watched by");
+    private readonly StreamGate _programs = new(ProgramsMax, "resources are being served by");
 
     private KnownResources Current => operations.Current;
 
@@ -52,7 +52,7 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
             Proto.ResourceAction.Hold => ResourceAction.Hold,
             Proto.ResourceAction.Release => ResourceAction.Release,
             Proto.ResourceAction.Clear => ResourceAction.Clear,
-            _ => throw ApiErrors.Invalid("RESOURCE_ACTION", "the request does not say what to do with the resource"),
+            _ => throw ApiErrors.Invalid("RESOURCE_ACTION", "the request does not specify an action for the resource"),
         };
         var node = request.Node == 0 ? default : Node(request.Node);
         Find(request.Name);
@@ -65,11 +65,11 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
 
     public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(Proto.ConfirmNodeDownRequest request, ServerCallContext context)
     {
-        // Also one that was removed from the configuration, as long as something waits for it.
+        // A node that was removed from the configuration is accepted too, as long as the cluster is still waiting for it.
         var node = Current.State.Awaited.Select(static absence => absence.Node).FirstOrDefault(awaited => awaited.Value == request.Node) is { Value: > 0 } missing ? missing : Node(request.Node);
-        var known = await operations.SayAsync(new Operation.ConfirmDown(node), "the machine may be on again before there is quorum", context.CancellationToken);
+        var known = await operations.SayAsync(new Operation.ConfirmDown(node), "the node may be powered on again before quorum returns", context.CancellationToken);
         if (!known.State.ConfirmedDown.Contains(node))
-            throw RichError.Of(StatusCode.FailedPrecondition, "NODE_PRESENT", $"node {NameOf(node)} is a member of the cluster, or was one a moment ago: it is not down. Use `mbr node standby {NameOf(node)}` to keep resources away from it.").ToException();
+            throw RichError.Of(StatusCode.FailedPrecondition, "NODE_PRESENT", $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.").ToException();
         return new Proto.ConfirmNodeDownResponse { Table = protoResources.Of(known) };
     }
 
@@ -80,7 +80,7 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
     {
         using var open = _programs.Enter();
         var first = await requestStream.MoveNext(context.CancellationToken) ? requestStream.Current.Offer : null;
-        if (first is null) throw ApiErrors.Invalid("NO_OFFER", "the first message of this call says which resource the program serves.");
+        if (first is null) throw ApiErrors.Invalid("NO_OFFER", "the first message of this call must be an offer that names the resource to serve.");
         var consumers = FindConsumers(first.Name);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var program = new ConsumerProgram(first.Name);
@@ -122,24 +122,24 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
             case Proto.ServeRequest.MessageOneofCase.Ask: table.Ask(program, request.Ask, time); break;
             case Proto.ServeRequest.MessageOneofCase.Started: table.Started(program, request.Started); break;
             case Proto.ServeRequest.MessageOneofCase.Ended: table.Ended(program, request.Ended, time); break;
-            default: break;   // of a newer client
+            default: break;   // ignore message types from a newer client
         }
     }
 
-    /// <summary>Who serves a resource of type consumer. The configuration may have it already while the cluster has not agreed on it yet.</summary>
+    /// <summary>Checks that a resource is of type consumer and returns the host for such resources. The resource may be in the local configuration before the cluster has agreed on it.</summary>
     private ConsumerHost FindConsumers(string name)
     {
         var type = Current.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Spec.Type ?? configuration.Value.Resources.FirstOrDefault(resource => resource.Name == name)?.Type ?? Find(name).Spec.Type;
-        if (type != ResourceTypeNames.Consumer) throw ApiErrors.Invalid("NO_CONSUMER", $"resource {name} is of type {type}, and the cluster starts it by itself. Programs serve resources of type {ResourceTypeNames.Consumer}.");
-        return feed.Consumers ?? throw RichError.Of(StatusCode.FailedPrecondition, "NO_RESOURCES_HERE", "this daemon was started without resources in its configuration. Restart it.").ToException();
+        if (type != ResourceTypeNames.Consumer) throw ApiErrors.Invalid("NO_CONSUMER", $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
+        return feed.Consumers ?? throw RichError.Of(StatusCode.FailedPrecondition, "NO_RESOURCES_HERE", "this daemon was started with no resources in its configuration. Restart the daemon to serve resources.").ToException();
     }
 
     private ResourceStatus Find(string name)
     {
         var resources = Current.State.Resources;
         if (resources.FirstOrDefault(resource => resource.Spec.Name == name) is { } found) return found;
-        var known = resources.Count == 0 ? "there are none" : $"there are {string.Join(", ", resources.Select(resource => resource.Spec.Name))}";
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"there is no resource {name}; {known}.", ("resource", name)).ToException();
+        var known = resources.Count == 0 ? "no resources are configured" : $"known resources: {string.Join(", ", resources.Select(resource => resource.Spec.Name))}";
+        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {known}.", ("resource", name)).ToException();
     }
 
     private NodeId Node(uint number) => ApiErrors.FindNode(configuration.Value, number);

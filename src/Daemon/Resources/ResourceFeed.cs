@@ -7,61 +7,61 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>What the ring thread says about resources, on its way to whoever needs it: states to the services, orders and the lease to the keeper. Never holds the ring thread up.</summary>
+/// <summary>Distributes the ring thread's resource output: states to the API services, and commands and the lease to the keeper. Never blocks the ring thread.</summary>
 internal sealed class ResourceFeed : IDisposable
 {
-    /// <summary>Orders that may wait for the keeper; far more than there are resources. Beyond it the connection begins anew, and with it all that the keeper has is compared.</summary>
+    /// <summary>The capacity of the keeper's command queue, far above the number of resources. On overflow the daemon reconnects to the keeper and resynchronizes the full state.</summary>
     private const int OrdersMax = 4096;
 
     private readonly LeasePage? _lease;
-    private long _until;       // of the ring thread, like the next one
+    private long _until;       // the lease expiry; this field and the next are used only on the ring thread
     private bool _isExtending;
     private bool _hasTakenWords;
     private bool _isKept;
     private bool _keeperAnswers;
     private long _keeperSpoke;
-    private ulong _announcedIn;   // the era; of the ring thread
+    private ulong _announcedIn;   // the era of the last announcement; used only on the ring thread
     private Channel<KeeperCommand> _orders = NewChannel();
 
-    /// <param name="lease">The page that the keeper reads; null: this node has no keeper.</param>
-    /// <param name="consumers">Does what the keeper does, for resources that users' own programs serve; null: it cannot be done here.</param>
-    /// <param name="words">What operators vouch for, kept for the next daemon; null: it asks them anew.</param>
+    /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
+    /// <param name="consumers">Does the keeper's job for resources that client applications serve. Null if this node cannot host them.</param>
+    /// <param name="words">Stores confirm-down commands for the next daemon run. If null, operators must confirm again after a restart.</param>
     public ResourceFeed(LeasePage? lease, ConsumerHost? consumers = null, KeptWords? words = null) => (_lease, Consumers, Words) = (lease, consumers, words);
 
-    /// <summary>What operators vouch for.</summary>
+    /// <summary>The store of the nodes that operators have confirmed down.</summary>
     public KeptWords? Words { get; private set; }
 
-    /// <summary>Where orders for resources of type consumer go; null: to the keeper, which refuses them.</summary>
+    /// <summary>Receives the commands for resources of type consumer. If null, those commands go to the keeper, which rejects them.</summary>
     public ConsumerHost? Consumers { get; }
 
-    /// <summary>Recent states.</summary>
+    /// <summary>The most recent resource states.</summary>
     public ResourceHistory States { get; } = new();
 
-    /// <summary>Has the keeper run commands that speak for this machine.</summary>
+    /// <summary>Runs this host's health probes through the keeper.</summary>
     public KeeperProbes Probes { get; } = new(TimeProvider.System);
 
-    /// <summary>Has the keeper ask and switch the power of other machines.</summary>
+    /// <summary>Queries and operates other nodes' fence devices through the keeper.</summary>
     public KeeperPower Power { get; } = new(TimeProvider.System);
 
-    /// <summary>What the node wants of the power of other machines.</summary>
+    /// <summary>The queue of fencing tasks that the node has issued.</summary>
     public PowerErrands Errands { get; } = new();
 
-    /// <summary>Who waits for an operation to take effect.</summary>
+    /// <summary>Tracks the callers that are waiting for an operation to take effect.</summary>
     public PendingChanges Operations { get; } = new();
 
-    /// <summary>Whether the keeper of this machine answers; null: this node has none.</summary>
+    /// <summary>Whether the local keeper is responding, or null if this node has no keeper.</summary>
     public bool? KeeperAnswers => _lease is null ? null : Volatile.Read(ref _keeperAnswers);
 
-    /// <summary>What the keeper of this machine said of its version; null: it is older than that word, or has not answered yet.</summary>
+    /// <summary>The version that the local keeper reported, or null if it is too old to report one or has not responded yet.</summary>
     public string? KeeperVersion { get; private set; }
 
-    /// <summary>What gets in the way of resources on this machine, as its keeper saw last. Replaced as a whole.</summary>
+    /// <summary>The conflicts with resources on this host that the keeper found in its last scan. The list is replaced, never modified.</summary>
     public IReadOnlyList<SeenRemark> Remarks { get; set; } = [];
 
-    /// <summary>What the keeper said last of the watchdog of this machine; null: it has not said any, or is gone. Replaced as a whole.</summary>
+    /// <summary>The keeper's latest watchdog status, or null if it has reported none or is disconnected. The value is replaced, never modified.</summary>
     public KeeperEvent.Guarded? Guarded { get; set; }
 
-    /// <summary>The keeper answers from now on, or does not any more.</summary>
+    /// <summary>Records whether the keeper is responding, and its version.</summary>
     public void TellKeeper(bool answers, string? version = null)
     {
         KeeperVersion = version;
@@ -69,13 +69,13 @@ internal sealed class ResourceFeed : IDisposable
         Volatile.Write(ref _keeperAnswers, answers);
     }
 
-    /// <summary>Since the keeper last said anything; null: it is not connected. It is asked what it sees every ten seconds, so that one that is frozen falls silent.</summary>
+    /// <summary>The time since the keeper's last message, or null if it is not connected. A scan is requested every ten seconds, so a longer silence reveals a frozen keeper.</summary>
     public TimeSpan? KeeperSilence => Volatile.Read(ref _keeperAnswers) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _keeperSpoke)) : null;
 
-    /// <summary>The keeper has said something.</summary>
+    /// <summary>Records that a message from the keeper has just arrived.</summary>
     public void KeeperSpoke() => Volatile.Write(ref _keeperSpoke, TimeProvider.System.GetTimestamp());
 
-    /// <summary>Begins anew with no order waiting: for a new connection, before the ring thread hears of it.</summary>
+    /// <summary>Replaces the command queue with an empty one and returns its reader. Call this for each new connection, before the ring thread learns of the connection.</summary>
     public ChannelReader<KeeperCommand> TakeOrders()
     {
         var next = NewChannel();
@@ -83,14 +83,15 @@ internal sealed class ResourceFeed : IDisposable
         return next.Reader;
     }
 
-    /// <summary>Ring thread: until when this node may hold what it has, CLOCK_MONOTONIC nanoseconds.</summary>
+    /// <summary>Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.</summary>
     public void LeaseRenewed(long until)
     {
         _until = until;
         if (_isExtending && !_isKept) _lease?.Write(until);
     }
 
-    /// <summary>Ring thread: all members know what the keeper holds, and what programs do. Until then the lease of the daemon before this one runs out: what the others do not know of may be given to another node, and must end.</summary>
+    /// <summary>Starts passing lease renewals to the keeper. Called on the ring thread once all members know which resources the keeper and local clients hold.</summary>
+    /// <remarks>Until then, the previous daemon's lease is left to run out. A resource that the other members do not know of may be assigned to another node, so it must stop here.</remarks>
     public void Extend()
     {
         if (_isExtending || _isKept) return;
@@ -99,7 +100,7 @@ internal sealed class ResourceFeed : IDisposable
         Consumers?.Adopt();
     }
 
-    /// <summary>Ring thread: what operators vouched for to the daemon before this one, where the keeper still has all that it had then. Once.</summary>
+    /// <summary>Returns the previous daemon's confirm-down entries, but only on the first call and only if its lease is still valid. Called on the ring thread.</summary>
     public IReadOnlyList<Absence> TakeEarlierWords()
     {
         var isFirst = !_hasTakenWords;
@@ -107,16 +108,16 @@ internal sealed class ResourceFeed : IDisposable
         return isFirst && _lease?.Read() > LeasePage.Now ? Words?.Earlier ?? [] : [];
     }
 
-    /// <summary>Returns when nothing is left on this machine but what an operator holds.</summary>
+    /// <summary>Waits until all local resources have stopped, except those that an operator put on hold.</summary>
     public async Task GivenBackAsync(RingHost host, CancellationToken cancellationToken)
     {
         for (var revision = States.LastRevision; !await host.QueryAsync(static ring => ring.Node.HasGivenBack, cancellationToken); revision = States.LastRevision)
             await States.WaitAsync(revision, cancellationToken);
     }
 
-    /// <summary>Ring thread: this daemon ends, and what the keeper has goes on until then, whatever is said to this later.</summary>
-    /// <param name="until">CLOCK_MONOTONIC nanoseconds.</param>
-    /// <param name="mayOthersAct">A node of which an operator vouches that it is down may be switched on and act before the next daemon is here, by the votes of a witness: he is asked anew.</param>
+    /// <summary>Writes a final lease, so that the keeper's resources keep running after this daemon exits. Later renewals are ignored. Called on the ring thread.</summary>
+    /// <param name="until">The expiry of the final lease, in CLOCK_MONOTONIC nanoseconds.</param>
+    /// <param name="mayOthersAct">True if a node that was confirmed down could be powered on and gain quorum through a witness before the next daemon starts. The confirmations are then discarded, and the operator must confirm again.</param>
     public void Keep(long until, bool mayOthersAct)
     {
         if (mayOthersAct)
@@ -130,19 +131,20 @@ internal sealed class ResourceFeed : IDisposable
         _lease?.Write(until);
     }
 
-    /// <summary>Ring thread.</summary>
+    /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
     public void Start(ResourceSpec spec, ulong hold) => Order(new KeeperCommand.Start(spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, Breaks, spec.Exclusive));
 
-    /// <summary>Of the lease by which an order is given. One that is over counts its break with the next renewal.</summary>
+    /// <summary>The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at the next renewal.</summary>
     private long? Breaks => _lease is { } page ? page.Breaks + (LeasePage.Now >= page.Read() ? 1 : 0) : null;
 
-    /// <summary>Ring thread.</summary>
+    /// <summary>Queues a command to stop a resource. Called on the ring thread.</summary>
     public void Stop(string name, ulong hold, TimeSpan? within) => Order(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
 
-    /// <summary>Ring thread. A question needs no lease: whoever may not switch a machine off may ask whether it is.</summary>
+    /// <summary>Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.</summary>
     public void Switch(PowerOrder order) => Errands.Give(order, order.Deed == PowerDeed.Ask ? null : Breaks);
 
-    /// <summary>Ring thread: the resources are like this, and what follows from it for the keeper was ordered. Clients may have learnt from a node that was not in the last view that the addresses of this machine are with it.</summary>
+    /// <summary>Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow from the state were queued.</summary>
+    /// <remarks>A node that was outside the previous view may have announced the same addresses, so network clients may still be sending to that node.</remarks>
     public void Know(FailoverState state)
     {
         if (_lease is null || !state.IsPrimary || state.Place.Era == _announcedIn) return;

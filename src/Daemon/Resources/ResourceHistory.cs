@@ -3,25 +3,25 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>The resources at one time.</summary>
-/// <param name="State">As the node knows them.</param>
-/// <param name="Revision">Counts the changes at this daemon.</param>
-/// <param name="ClearSince">CLOCK_MONOTONIC nanoseconds since when nobody outside the view holds anything; 0: somebody may.</param>
+/// <summary>A snapshot of the resource state.</summary>
+/// <param name="State">The resource state as this node knows it.</param>
+/// <param name="Revision">A local counter that increases with each change.</param>
+/// <param name="ClearSince">The time since which all leases of nodes outside the view have been expired, in CLOCK_MONOTONIC nanoseconds. Zero if such a lease may still be valid.</param>
 internal sealed record KnownResources(FailoverState State, ulong Revision, long ClearSince) : IRevisioned
 {
-    /// <summary>Since when, on the same clock, this daemon has been in views that wait for these absent nodes.</summary>
+    /// <summary>For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.</summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
 }
 
-/// <summary>The last states of the resources.</summary>
+/// <summary>Keeps the most recent snapshots of the resource state.</summary>
 internal sealed class ResourceHistory : History<KnownResources>
 {
     private long _clearSince;
     private Dictionary<Absence, long> _missingSince = [];
 
-    /// <summary>Ring thread.</summary>
-    /// <param name="state">What applies from now on.</param>
-    /// <param name="time">CLOCK_MONOTONIC, nanoseconds.</param>
+    /// <summary>Appends a new resource state. Called on the ring thread.</summary>
+    /// <param name="state">The new state.</param>
+    /// <param name="time">The current time, in CLOCK_MONOTONIC nanoseconds.</param>
     public void Add(FailoverState state, long time)
     {
         if (!state.IsClear) _clearSince = 0;
@@ -30,7 +30,7 @@ internal sealed class ResourceHistory : History<KnownResources>
         Append(new KnownResources(state, NextRevision, _clearSince) { MissingSince = _missingSince });
     }
 
-    /// <summary>Hands each state to somebody in turn, from the oldest that is kept, until cancelled.</summary>
+    /// <summary>Passes each state to a callback in order, starting with the oldest retained one, until cancelled.</summary>
     public async Task FollowAsync(Action<FailoverState> take, CancellationToken cancellationToken)
     {
         try
@@ -44,7 +44,7 @@ internal sealed class ResourceHistory : History<KnownResources>
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 }

@@ -6,32 +6,32 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Brings the words of operators into the order, and waits until they have taken effect there.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="feed">What it says about resources.</param>
-/// <param name="time">Limits the waiting.</param>
+/// <summary>Submits operator commands through the ring and waits until they have been applied in the total order.</summary>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="feed">Provides the resource state from the ring thread.</param>
+/// <param name="time">The clock for the timeout.</param>
 internal sealed class ResourceOperations(RingHost host, ResourceFeed feed, TimeProvider time)
 {
-    /// <summary>An operation that takes longer is answered as unknown; the deadline of the call may be shorter.</summary>
+    /// <summary>The time after which an operation's outcome is reported as unknown. The call's own deadline may be shorter.</summary>
     private static readonly TimeSpan OperationMax = TimeSpan.FromSeconds(30);
 
     private static readonly KnownResources Unknown = new(FailoverState.Unknown, 0, 0);
 
-    /// <summary>The resources now.</summary>
+    /// <summary>The current resource state.</summary>
     public KnownResources Current => feed.States.Current ?? Unknown;
 
-    /// <summary>Returns what holds right after the operation.</summary>
-    /// <param name="operation">What is said.</param>
-    /// <param name="staleBecause">Why it must have no effect once nobody waits for it any more; null: it may have one as soon as there is quorum.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="RpcException">It had no effect, or nobody knows.</exception>
+    /// <summary>Submits an operation and returns the resource state right after it was applied.</summary>
+    /// <param name="operation">The operation to submit.</param>
+    /// <param name="staleBecause">The reason to withdraw the operation once the caller stops waiting. If null, the operation stays queued and may be applied when quorum returns.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RpcException">The operation was not applied, or its outcome is unknown.</exception>
     public async Task<KnownResources> SayAsync(Operation operation, string? staleBecause, CancellationToken cancellationToken)
     {
         if (!Current.State.IsPrimary)
         {
             throw RichError.Of(
                 StatusCode.FailedPrecondition, "NOT_QUORATE",
-                "this node decides nothing about resources now: it has no quorum, or the members are still exchanging what they know. `mbr status` says which.").ToException();
+                "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. Run `mbr status` to see which.").ToException();
         }
 
         var (number, done) = await host.ActAsync(loop => Begin(loop, operation), cancellationToken).OrStopped();
@@ -41,15 +41,15 @@ internal sealed class ResourceOperations(RingHost host, ResourceFeed feed, TimeP
         }
         catch (Exception givenUp) when (staleBecause is not null && givenUp is TimeoutException or OperationCanceledException)
         {
-            // It was true when it was said, and nobody knows when there is quorum again.
+            // The operation was valid when it was submitted, but may no longer be valid whenever quorum returns.
             await host.ActAsync(loop => loop.Node.Withdraw(number), CancellationToken.None).OrStopped();
-            throw RichError.Of(StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN", $"this had no effect within {OperationMax.TotalSeconds} s, and is taken back: {staleBecause}. Say it again then.").ToException();
+            throw RichError.Of(StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN", $"the operation timed out after {OperationMax.TotalSeconds} s and was withdrawn, because {staleBecause}. Retry when the cluster has quorum.").ToException();
         }
         catch (TimeoutException)
         {
             throw RichError.Of(
                 StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN",
-                $"this had no effect within {OperationMax.TotalSeconds} s, and may have one later: it is kept until the cluster has quorum again. `mbr resource list` tells.").ToException();
+                $"the operation timed out after {OperationMax.TotalSeconds} s, but stays queued and may take effect when the cluster regains quorum. Check the result with `mbr resource list`.").ToException();
         }
         finally
         {
@@ -62,9 +62,9 @@ internal sealed class ResourceOperations(RingHost host, ResourceFeed feed, TimeP
     private (ulong Number, Task Done) Begin(RingLoop loop, Operation operation)
     {
         var next = loop.Node.Replication.NextNumber;
-        var done = feed.Operations.Expect(next);   // a node alone has it done before the next line ends
+        var done = feed.Operations.Expect(next);   // register first: a single node applies the operation synchronously in the next line
         if (loop.Node.Operate(loop.Now, operation, loop) == next) return (next, done);
         feed.Operations.Forget(next);
-        throw RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", "too many operations of this node are under way already; try again when they are done").ToException();
+        throw RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", "too many operations from this node are in progress; retry when they have finished").ToException();
     }
 }

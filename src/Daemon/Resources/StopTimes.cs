@@ -2,10 +2,10 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>How long it may take until resources have stopped.</summary>
+/// <summary>Computes how long stopping a set of resources can take.</summary>
 internal static class StopTimes
 {
-    /// <summary>Those that run with each other stop one after the other, the others at the same time.</summary>
+    /// <summary>Returns the worst-case time to stop all resources. Colocated resources stop in sequence, and independent ones in parallel.</summary>
     public static TimeSpan OfAll(IReadOnlyList<ResourceSpec> specs)
     {
         var followers = specs.ToLookup(static spec => spec.With, StringComparer.Ordinal);

@@ -7,24 +7,24 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>A file that is supposed to come into force, and what to know of that.</summary>
-/// <param name="Configuration">What it says.</param>
-/// <param name="Notes">Sentences.</param>
+/// <summary>A proposed configuration file in a what-if scenario, with notes on the effects of applying it.</summary>
+/// <param name="Configuration">The parsed configuration.</param>
+/// <param name="Notes">Messages for the operator about what would change.</param>
 internal sealed record ChangedFile(ClusterConfiguration Configuration, IReadOnlyList<string> Notes)
 {
-    /// <summary>Checks it as a daemon does that starts with it, but for the programs and certificates that it names: those are on the nodes.</summary>
-    /// <param name="file">As it came.</param>
-    /// <param name="inForce">What all go by now.</param>
-    /// <param name="here">Who runs.</param>
-    /// <exception cref="RpcException">It has mistakes.</exception>
+    /// <summary>Parses and validates a file as a starting daemon would. The programs and certificates that it refers to are not checked, because they are on the nodes.</summary>
+    /// <param name="file">The file from the request.</param>
+    /// <param name="inForce">The active configuration.</param>
+    /// <param name="here">The nodes that are members in the scenario.</param>
+    /// <exception cref="RpcException">The file has errors.</exception>
     public static ChangedFile Read(Proto.SupposedFile file, ClusterConfiguration inForce, IReadOnlyCollection<NodeId> here)
     {
-        var read = ConfigurationReader.Read(inForce.File, file.Yaml.Span, self: null);   // it would stand where that one stands
+        var read = ConfigurationReader.Read(inForce.File, file.Yaml.Span, self: null);   // parse it as if it replaced the active file at the same path
         if (read.Configuration is not { } configuration) throw ApiErrors.Invalid("FILE_MISTAKES", string.Join('\n', read.Mistakes.Select(mistake => mistake with { File = file.Name })));
         var (restarts, reloads) = Split(ConfigurationDifferences.Between(inForce, configuration), difference => difference.NeedsRestart || RestartScope.IsOfAll(difference.What));
         List<string> notes = [];
-        if (reloads.Count > 0) notes.Add($"For all nodes it says otherwise: {string.Join("; ", reloads.Select(ConfigurationDifferences.Text))}.");
-        if (restarts.Count > 0) notes.Add($"Only a restart brings into force: {string.Join("; ", restarts.Select(ConfigurationDifferences.Text))}.");
+        if (reloads.Count > 0) notes.Add($"Changes for all nodes: {string.Join("; ", reloads.Select(ConfigurationDifferences.Text))}.");
+        if (restarts.Count > 0) notes.Add($"Changes that need a restart: {string.Join("; ", restarts.Select(ConfigurationDifferences.Text))}.");
         if (Reserve.Caution(configuration, [.. inForce.Nodes.Select(static node => node.Id)], here) is { Length: > 0 } caution) notes.Add(caution);
         return new ChangedFile(configuration, notes);
     }

@@ -6,8 +6,8 @@ namespace Membership.Daemon.WhatIf;
 
 /// <summary>How long resources would wait for a lost node to be fenced, counted from the failure.</summary>
 /// <param name="Resources">The resources that wait.</param>
-/// <param name="Shortest">If the fence devices respond at once.</param>
-/// <param name="Longest">If the fence devices use all of their <c>off_within</c>, and the first attempt succeeds.</param>
+/// <param name="Shortest">The wait if the fence devices respond immediately.</param>
+/// <param name="Longest">The wait if the fence devices use all of their <c>off_within</c> and the first attempt succeeds.</param>
 /// <param name="Note">Explains the wait to the operator.</param>
 internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Shortest, TimeSpan Longest, string Note)
 {
@@ -15,8 +15,8 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
     public static TimeSpan LeaseExpiry(ClusterConfiguration configuration) =>
         ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(configuration.Timing.LinkDown));
 
-    /// <summary>The wait for one forecast.</summary>
-    /// <param name="hasPower">The node is only partitioned, so its devices cannot report it as off before it is fenced.</param>
+    /// <summary>Estimates the wait for one simulated fencing operation.</summary>
+    /// <param name="hasPower">True if the node is only partitioned, so that its devices cannot report it as off before it is fenced.</param>
     public static FencingWait Of(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
     {
         var (name, expiry) = (configuration.NameOf(fencing.Node), LeaseExpiry(configuration));
@@ -34,8 +34,8 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
         var by = configuration.NameOf(executor);
         List<string> sentences =
         [
-            hasPower ? $"{name} is fenced first: it is switched off by {by}."
-                : $"{name} is fenced first: it is switched off by {by}, unless its fence devices already report it as off.",
+            hasPower ? $"{name} must be fenced first: {by} powers it off."
+                : $"{name} must be fenced first: {by} powers it off, unless its fence devices already report it as off.",
             $"Each request to the devices may take {Duration(offWithin)} (off_within).",
         ];
         if (turn > TimeSpan.Zero) sentences.Add($"{by} waits {Duration(turn)} for its turn (fencing.delay).");

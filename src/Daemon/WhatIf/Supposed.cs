@@ -4,25 +4,25 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>What somebody supposes, sorted by whom it concerns.</summary>
-/// <param name="Lost">Members that are gone.</param>
-/// <param name="Back">Who comes back.</param>
-/// <param name="LosesWitness">Its votes are gone.</param>
-/// <param name="Words">Of operators, in their order.</param>
-/// <param name="Notes">What nobody would see in the result.</param>
+/// <summary>A parsed what-if scenario, grouped by kind of event.</summary>
+/// <param name="Lost">The members that fail or are partitioned away.</param>
+/// <param name="Back">The nodes that rejoin.</param>
+/// <param name="LosesWitness">True if the witness's votes are lost.</param>
+/// <param name="Words">The operator commands, in request order.</param>
+/// <param name="Notes">Messages about effects that the simulation result would not otherwise show.</param>
 internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> Back, bool LosesWitness, IReadOnlyList<Operation> Words, IReadOnlyList<string> Notes)
 {
-    /// <summary>All nodes that are here go by it. Null: by the one that is in force.</summary>
+    /// <summary>The configuration file that all members would use, or null to keep the active configuration.</summary>
     public Proto.SupposedFile? File { get; private init; }
 
     /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
     public IReadOnlySet<NodeId> WithoutPower { get; private init; } = new SortedSet<NodeId>();
 
-    /// <summary>Reads a question.</summary>
-    /// <param name="suppositions">What is supposed.</param>
-    /// <param name="find">The node of a number; throws where there is none.</param>
-    /// <param name="linksLeft">Links by which a node is heard when these are cut; throws where it has no such link.</param>
-    /// <param name="nameOf">Names of nodes.</param>
+    /// <summary>Builds a scenario from the events in a what-if request.</summary>
+    /// <param name="suppositions">The hypothetical events.</param>
+    /// <param name="find">Resolves a node id, and throws if the node does not exist.</param>
+    /// <param name="linksLeft">Returns the links over which a node stays reachable when the given links fail. Throws if the node has no such link.</param>
+    /// <param name="nameOf">Returns the name of a node.</param>
     public static Supposed Read(IEnumerable<Proto.Supposition> suppositions, Func<uint, NodeId> find, Func<NodeId, IReadOnlyCollection<(NodeId Node, string Link)>, IReadOnlyList<string>> linksLeft, Func<NodeId, string> nameOf)
     {
         SortedSet<NodeId> lost = [], back = [];
@@ -42,7 +42,7 @@ internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> 
                 case Proto.Supposition.WhatOneofCase.Standby: words.Add(new Operation.Standby(find(supposition.Standby.Node), supposition.Standby.Standby)); break;
                 case Proto.Supposition.WhatOneofCase.Act: words.Add(new Operation.Act(supposition.Act.Name, (ResourceAction)supposition.Act.Action, supposition.Act.Node == 0 ? default : find(supposition.Act.Node))); break;
                 case Proto.Supposition.WhatOneofCase.Cable: cut.Add((find(supposition.Cable.Node), supposition.Cable.Link)); break;
-                default: break;   // of a newer client
+                default: break;   // ignore event types from a newer client
             }
         }
 
@@ -51,7 +51,7 @@ internal sealed record Supposed(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> 
         {
             var left = linksLeft(node, cut);
             if (left.Count == 0) lost.Add(node);
-            notes.Add(left.Count == 0 ? $"No link of {nameOf(node)} is left: it is cut off then." : $"{nameOf(node)} stays in the cluster: it is heard on link {string.Join(" and ", left)}{(left.Count == 1 ? ", which is the last one then" : "")}.");
+            notes.Add(left.Count == 0 ? $"{nameOf(node)} has no link left and is isolated." : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", left)}{(left.Count == 1 ? ", with no redundancy left" : "")}.");
         }
 
         return new Supposed(lost, back, losesWitness, words, notes) { File = file, WithoutPower = withoutPower };

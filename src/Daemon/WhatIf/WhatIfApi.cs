@@ -14,25 +14,25 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>WhatIfService of proto/membership/v1/whatif.proto. The ring thread only makes the copy.</summary>
-/// <param name="node">This one.</param>
-/// <param name="feed">The resources as they are.</param>
+/// <summary>Implements WhatIfService from proto/membership/v1/whatif.proto. Simulations run on a copy of the state, and the ring thread only makes that copy.</summary>
+/// <param name="node">The local node.</param>
+/// <param name="feed">Provides the current resource state.</param>
 internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIfService.WhatIfServiceBase, IAbility
 {
     private static readonly KnownResources NoResources = new(FailoverState.Unknown, 0, 0);
 
-    private readonly Channel<bool> _turn = Channel.CreateBounded<bool>(1);   // with 64 nodes and 500 resources an answer takes a processor for a while: it has room for one who asks
+    private readonly Channel<bool> _turn = Channel.CreateBounded<bool>(1);   // admits one simulation at a time; with 64 nodes and 500 resources, one keeps a CPU busy for a while
     private readonly ProtoResources _resources = new(node.Current, node.Sentences, node.Verdicts);
 
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
     public override Task<Proto.SimulateResponse> Simulate(Proto.SimulateRequest request, ServerCallContext context) => SimulateAsync(request, context.CancellationToken);
 
-    /// <summary>Answers.</summary>
-    /// <exception cref="RpcException">There is no such thing to suppose, or the ring thread has ended.</exception>
+    /// <summary>Simulates a scenario and returns the resulting quorum state and resource placement.</summary>
+    /// <exception cref="RpcException">The scenario is invalid, for example because it names an unknown node, or the ring thread has stopped.</exception>
     public async Task<Proto.SimulateResponse> SimulateAsync(Proto.SimulateRequest request, CancellationToken cancellationToken)
     {
-        if (request.Suppositions.Count == 0) throw ApiErrors.Invalid("NOTHING_SUPPOSED", "the question supposes nothing. Say for example that a node loses power.");
+        if (request.Suppositions.Count == 0) throw ApiErrors.Invalid("NOTHING_SUPPOSED", "the what-if request is empty. Specify at least one event, such as a node losing power.");
         await _turn.Writer.WriteAsync(true, cancellationToken);
         try
         {
@@ -59,7 +59,7 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         };
         var verdict = QuorumRule.Decide(then);
         NodeId[] members = [.. then.Present.Select(static present => present.Node)];
-        var file = supposed.File is { } changed && verdict.IsQuorate ? ChangedFile.Read(changed, node.Current.Value, members) : null;   // without quorum none comes into force
+        var file = supposed.File is { } changed && verdict.IsQuorate ? ChangedFile.Read(changed, node.Current.Value, members) : null;   // a configuration cannot become active without quorum
         List<string> notes = [.. supposed.Notes, .. file?.Notes ?? []];
         if (file is not null && GoBy(file, ref then, ref verdict) is { } waits)
         {
@@ -84,7 +84,7 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         state = state with { IsQuorate = verdict.IsQuorate, Votes = verdict.Votes, Needed = verdict.Needed, Expected = verdict.Expected, Flags = verdict.Flags };
         if (!verdict.IsQuorate)
         {
-            response.Changes.Add(known.State.Resources.Where(static resource => resource.Owner is not null).Select(static resource => new Proto.SupposedChange { Name = resource.Spec.Name, From = resource.Owner!.Value.Value, Reason = "without quorum nothing may run", NeedsOperator = true }));   // not null: as just seen
+            response.Changes.Add(known.State.Resources.Where(static resource => resource.Owner is not null).Select(static resource => new Proto.SupposedChange { Name = resource.Spec.Name, From = resource.Owner!.Value.Value, Reason = "no resource can run without quorum", NeedsOperator = true }));   // not null: checked by the Where clause
             return response;
         }
 
@@ -100,17 +100,17 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         return response;
     }
 
-    /// <summary>Null: the cluster goes by it then. Else why that waits, and the cluster goes on as before.</summary>
+    /// <summary>Applies a proposed configuration to the simulated quorum state. Returns null on success, or the reason why the old configuration would stay active.</summary>
     private string? GoBy(ChangedFile file, ref QuorumQuestion question, ref QuorumVerdict verdict)
     {
         var next = question.GoingBy(file.Configuration.Electorate);
         var decided = QuorumRule.Decide(next);
-        if (!decided.IsQuorate) return $"It does not come into force: by it those who are here would have no quorum ({node.Sentences.WithNames(decided.Reason)}).";
+        if (!decided.IsQuorate) return $"The new configuration would not become active: the current members would have no quorum under it ({node.Sentences.WithNames(decided.Reason)}).";
         (question, verdict) = (next, decided);
         return null;
     }
 
-    /// <summary>Who counts, and who could be quorate alone, by a question about another file.</summary>
+    /// <summary>Returns the quorum state with the voters of a proposed configuration, including the nodes that could be quorate alone.</summary>
     private static QuorumState GoingBy(QuorumState state, QuorumQuestion question)
     {
         var voters = question.Options.Voters;
@@ -145,12 +145,12 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
         }
     }
 
-    /// <summary>As this node hears the others; of itself, on which links it hears anybody.</summary>
+    /// <summary>Returns the links over which this node would still reach the given node. For the local node itself, returns the links over which it would reach any peer.</summary>
     private List<string> LinksLeft(IReadOnlyList<PeerStatus> peers, NodeId of, IReadOnlyCollection<(NodeId Node, string Link)> cut)
     {
         var configured = node.Current.Value.Find(of)?.Links.Count ?? 0;
         var names = Enumerable.Range(0, configured).Select(static index => $"{(char)('A' + index)}").ToList();
-        if (cut.FirstOrDefault(each => each.Node == of && !names.Contains(each.Link)).Link is { } unknown) throw RichError.Of(StatusCode.NotFound, "LINK_NOT_FOUND", $"{NameOf(of)} has no link {unknown}; it has {string.Join(", ", names)}.").ToException();
+        if (cut.FirstOrDefault(each => each.Node == of && !names.Contains(each.Link)).Link is { } unknown) throw RichError.Of(StatusCode.NotFound, "LINK_NOT_FOUND", $"{NameOf(of)} has no link {unknown}; its links are {string.Join(", ", names)}.").ToException();
         var left =
             from peer in peers
             where of == node.Id || peer.Node == of
@@ -164,7 +164,7 @@ internal sealed class WhatIfApi(NodeHere node, ResourceFeed feed) : Proto.WhatIf
     private static void Check(KnownResources known, string name)
     {
         if (known.State.Resources.Any(resource => resource.Spec.Name == name)) return;
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"there is no resource {name}; there are {string.Join(", ", known.State.Resources.Select(static resource => resource.Spec.Name))}.", ("resource", name)).ToException();
+        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; known resources: {string.Join(", ", known.State.Resources.Select(static resource => resource.Spec.Name))}.", ("resource", name)).ToException();
     }
 
     private string NameOf(NodeId of) => node.Current.NameOrNumberOf(of);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>Runs the <see cref="ConsumerTable"/>: carries orders of the node and words of programs to it, one after the other, and what follows back.</summary>
+/// <summary>Runs the <see cref="ConsumerTable"/>: feeds it the node's commands and the clients' requests one at a time, and passes the results back to the node.</summary>
 internal sealed class ConsumerHost : IConsumerEffects
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
@@ -20,21 +20,21 @@ internal sealed class ConsumerHost : IConsumerEffects
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly ConsumerTable _table;
-    private readonly Dictionary<ulong, HeldResource> _held;   // of the ring thread
-    private readonly List<Action<RingLoop>> _told = [];       // to be told to the node
-    private readonly Dictionary<string, string> _complaints = [];   // the last one of each name, so that the log does not repeat it each minute
+    private readonly Dictionary<ulong, HeldResource> _held;   // used only on the ring thread
+    private readonly List<Action<RingLoop>> _told = [];       // notifications waiting to be delivered to the node
+    private readonly Dictionary<string, string> _complaints = [];   // the last logged failure per resource, so that it is not logged again every minute
     private Task _arrival = Task.CompletedTask;
 
-    // Not bounded, and yet never long: a resource has one order under way, and the call of a program waits for each of its words.
+    // The queue is unbounded but stays short: each resource has at most one pending command, and each client call waits for its previous request.
     private readonly Channel<Action<ConsumerTable, ConsumerTime>> _inbox = Channel.CreateUnbounded<Action<ConsumerTable, ConsumerTime>>(new UnboundedChannelOptions { SingleReader = true });
 
-    /// <param name="self">This node.</param>
-    /// <param name="directory">Where the page with the lease is, and the record of what programs have.</param>
-    /// <param name="lease">That page, as the daemon before this one left it.</param>
-    /// <param name="leaseLength">How long a lease is.</param>
-    /// <param name="logger">Says what failed.</param>
-    /// <param name="time">Wakes the loop.</param>
-    /// <exception cref="IOException">The record cannot be read.</exception>
+    /// <param name="self">The configuration of the local node.</param>
+    /// <param name="directory">The directory that contains the lease page and the record of client-held resources.</param>
+    /// <param name="lease">The lease page, as the previous daemon run left it.</param>
+    /// <param name="leaseLength">Returns the duration of a lease.</param>
+    /// <param name="logger">Logs resource failures.</param>
+    /// <param name="time">The clock that wakes the loop at deadlines.</param>
+    /// <exception cref="IOException">The record of client-held resources cannot be read.</exception>
     public ConsumerHost(NodeConfiguration self, string directory, LeasePage lease, Func<TimeSpan> leaseLength, ILogger logger, TimeProvider time)
     {
         (_self, _lease, _leaseLength, _logger, _time) = (self, lease, leaseLength, logger, time);
@@ -44,10 +44,10 @@ internal sealed class ConsumerHost : IConsumerEffects
         _table = new ConsumerTable(this, earlier, Now().Until);
     }
 
-    /// <summary>Ring thread: what programs have, or are told to start.</summary>
+    /// <summary>The resources that clients are running or were asked to start. Read on the ring thread.</summary>
     public IEnumerable<HeldResource> Held => _held.Values;
 
-    /// <summary>Ring thread: takes an order that is none for the keeper.</summary>
+    /// <summary>Accepts a command for a consumer resource, or returns false if the command is for the keeper. Called on the ring thread.</summary>
     public bool Take(KeeperCommand order)
     {
         switch (order)
@@ -61,10 +61,10 @@ internal sealed class ConsumerHost : IConsumerEffects
         }
     }
 
-    /// <summary>Ring thread: the node knows <see cref="Held"/>, and has given its orders about it.</summary>
+    /// <summary>Adopts the resources of the previous daemon run. Called on the ring thread after the node has seen <see cref="Held"/> and issued its commands for them.</summary>
     public void Adopt() => _inbox.Writer.TryWrite((table, _) => table.Adopt());
 
-    /// <summary>Has the table hear something, and returns when it has.</summary>
+    /// <summary>Queues an action on the table and completes when the action has run.</summary>
     public async Task TellAsync(Action<ConsumerTable, ConsumerTime> word, CancellationToken cancellationToken)
     {
         var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -76,10 +76,10 @@ internal sealed class ConsumerHost : IConsumerEffects
         await heard.Task.WaitAsync(cancellationToken);
     }
 
-    /// <summary>The call of a program is over.</summary>
+    /// <summary>Removes a client whose call has ended.</summary>
     public void Leave(ConsumerProgram program) => _inbox.Writer.TryWrite((table, _) => table.Leave(program));
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>Processes queued inputs and deadlines until cancelled.</summary>
     public async Task RunAsync(RingHost host, CancellationToken cancellationToken)
     {
         try
@@ -95,7 +95,7 @@ internal sealed class ConsumerHost : IConsumerEffects
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 
@@ -131,7 +131,7 @@ internal sealed class ConsumerHost : IConsumerEffects
                     loop.Node.OnResourceEnded(loop.Now, new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop);
                 });
                 break;
-            default: throw new UnreachableException($"the table said {told}");
+            default: throw new UnreachableException($"unexpected event from the consumer table: {told}");
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class ConsumerHost : IConsumerEffects
 
     private ConsumerTime Now()
     {
-        // The keeper's lease is longer than any other while no daemon is there. A program is never told so: it asks the daemon again and again, and stops without one.
+        // While no daemon is running, the keeper's lease is longer than a normal lease. A client never gets that longer time: it polls the daemon, and stops when there is none.
         var until = _lease.Read();
         var (now, length) = (LeasePage.Now, (long)_leaseLength().TotalNanoseconds);
         return new ConsumerTime(Math.Min(until, now + length), now, length);

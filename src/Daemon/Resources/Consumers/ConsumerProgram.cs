@@ -3,27 +3,27 @@ using Membership.V1;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>A program that offers itself for a resource: one call of <c>ResourceService.Serve</c>.</summary>
-/// <param name="name">Of the resource.</param>
+/// <summary>A client that offers to serve a resource. Each instance represents one call of <c>ResourceService.Serve</c>.</summary>
+/// <param name="name">The name of the resource.</param>
 internal sealed class ConsumerProgram(string name)
 {
-    /// <summary>What may wait to be sent. A program that does not read so much loses its call; what it holds ends with its time, unless it comes back.</summary>
+    /// <summary>The capacity of the response queue. On overflow the client's call ends, and its resource expires with its granted time unless the client reconnects.</summary>
     private const int AnswersMax = 64;
 
     private readonly Channel<ServeResponse> _answers = Channel.CreateBounded<ServeResponse>(new BoundedChannelOptions(AnswersMax) { SingleReader = true });
 
-    /// <summary>Name of the resource.</summary>
+    /// <summary>The name of the resource that the client offers to serve.</summary>
     public string Name { get; } = name;
 
-    /// <summary>What is told to it, in order. Ends when it does not read.</summary>
+    /// <summary>The responses for the client, in order. The channel completes if the client stops reading.</summary>
     public ChannelReader<ServeResponse> Answers => _answers.Reader;
 
-    /// <summary>Never waits.</summary>
+    /// <summary>Queues a response for the client, or ends the call if the queue is full. Never blocks.</summary>
     public void Tell(ServeResponse answer)
     {
         if (!_answers.Writer.TryWrite(answer)) _answers.Writer.TryComplete();
     }
 
-    /// <summary>Nothing more is told.</summary>
+    /// <summary>Completes the response stream.</summary>
     public void End() => _answers.Writer.TryComplete();
 }

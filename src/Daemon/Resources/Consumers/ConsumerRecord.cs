@@ -3,17 +3,17 @@ using System.Text.Json.Serialization;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>A start that a program was told of, as a later daemon must know it.</summary>
-/// <param name="Name">Of the resource.</param>
-/// <param name="Hold">Number of the start.</param>
-/// <param name="StopTimeoutMs">How long it may take to stop, in milliseconds.</param>
+/// <summary>A persisted record of a resource that a client was asked to start, which the next daemon run needs for recovery.</summary>
+/// <param name="Name">The name of the resource.</param>
+/// <param name="Hold">The number that identifies this start of the resource.</param>
+/// <param name="StopTimeoutMs">The resource's stop timeout, in milliseconds.</param>
 internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutMs)
 {
-    /// <summary>Name of the file, beside the page with the lease: both are of this boot of the machine, or the lease is over.</summary>
+    /// <summary>The name of the file, which is next to the lease page. Either both date from the host's current boot, or the lease has expired.</summary>
     public const string FileName = "consumers.json";
 
-    /// <summary>What an earlier daemon left; nothing where there is no such file.</summary>
-    /// <exception cref="IOException">It cannot be read or understood.</exception>
+    /// <summary>Reads the records that an earlier daemon run wrote. Returns an empty list if the file does not exist.</summary>
+    /// <exception cref="IOException">The file cannot be read or parsed.</exception>
     public static IReadOnlyList<ConsumerRecord> Read(string path)
     {
         try
@@ -22,11 +22,11 @@ internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutM
         }
         catch (JsonException unreadable)
         {
-            throw new IOException($"{path} is not what a daemon wrote: {unreadable.Message} End the programs that serve resources of type consumer, then remove the file.", unreadable);
+            throw new IOException($"{path} is corrupt or was not written by membershipd: {unreadable.Message} Stop the clients that serve resources of type consumer, then delete the file.", unreadable);
         }
     }
 
-    /// <summary>Replaces the file as a whole. Not synced: after a crash of the machine nothing of it is true.</summary>
+    /// <summary>Replaces the file atomically. It is not synced to disk, because its content is obsolete after a host crash.</summary>
     public static void Write(string path, IReadOnlyList<ConsumerRecord> records)
     {
         var temporary = path + ".new";

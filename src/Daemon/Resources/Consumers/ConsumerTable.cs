@@ -4,54 +4,53 @@ using Membership.V1;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>Resources of type consumer on this node: which programs offer themselves, what they were told to run, and until when they may. Decides; what follows goes to <see cref="IConsumerEffects"/> and to the programs.</summary>
+/// <summary>Tracks this node's resources of type consumer: which clients offer to serve them, what each was asked to run, and until when. Its output goes to <see cref="IConsumerEffects"/> and to the clients.</summary>
 /// <remarks>
-/// Single-threaded. Understands the orders of a keeper and answers with its words. A start counts as ended when its program says so, or when all the time that it was given has passed, and a
-/// fifth of a lease more: for clocks that run unlike, and for a program that needs a moment to stop.
+/// Single-threaded. The table accepts the same commands and emits the same events as a keeper. A resource counts as stopped when its client reports that, or when its granted time plus a fifth of a lease has passed. That margin covers clock drift and the time that the client needs to stop.
 /// </remarks>
 internal sealed class ConsumerTable
 {
-    /// <summary>One part in so many of a lease is left for stopping, where no new time comes.</summary>
+    /// <summary>The divisor for the share of a lease (one tenth) that a client reserves for stopping if it gets no renewal.</summary>
     private const int StopShare = 10;
 
-    /// <summary>Of a program's reason, which every node remembers.</summary>
+    /// <summary>The maximum length of a client's stop reason, which is replicated to every node.</summary>
     private const int ReasonLengthMax = 400;
 
     private const long NanosecondsPerMillisecond = 1_000_000;
     private const string AsAsked = "stopped as asked";
 
     private readonly IConsumerEffects _effects;
-    private readonly List<ConsumerProgram> _programs = [];   // the first of a name runs it
-    private readonly List<Hold> _holds = [];                 // in the order of their starts
+    private readonly List<ConsumerProgram> _programs = [];   // the first client that offers a resource is asked to run it
+    private readonly List<Hold> _holds = [];                 // in start order
 
     private enum Phase
     {
-        /// <summary>An earlier start of the same name has not ended yet.</summary>
+        /// <summary>The start is waiting for an earlier instance of the same resource to stop.</summary>
         Waiting,
         Starting,
         Running,
         Stopping,
     }
 
-    /// <param name="effects">Does what follows.</param>
-    /// <param name="earlier">What programs were told to run by a daemon before this one.</param>
-    /// <param name="until">When its last lease ends.</param>
+    /// <param name="effects">Carries out the table's side effects.</param>
+    /// <param name="earlier">The resources that the previous daemon run asked clients to run.</param>
+    /// <param name="until">The expiry of the previous daemon run's last lease.</param>
     public ConsumerTable(IConsumerEffects effects, IReadOnlyList<ConsumerRecord> earlier, long until)
     {
         _effects = effects;
         _holds.AddRange(earlier.Select(record => new Hold(record) { Phase = Phase.Running, Until = until, ExtendedUntil = 0 }));
     }
 
-    /// <summary>The node has heard of what a daemon before this one started, and has had what it does not own stopped: the rest may go on.</summary>
+    /// <summary>Allows the resources of the previous daemon run to be renewed. Called after the node has learned of them and requested a stop of those that it does not own.</summary>
     public void Adopt()
     {
         foreach (var hold in _holds.Where(hold => hold.Phase == Phase.Running)) hold.ExtendedUntil = long.MaxValue;
     }
 
-    /// <summary>When <see cref="Tick"/> is next due; null: not before another input.</summary>
+    /// <summary>Returns when <see cref="Tick"/> is next due, or null if nothing is due before the next input.</summary>
     public long? NextDeadline(ConsumerTime time) => _holds.Where(hold => hold.Phase != Phase.Waiting).Select(hold => (long?)EndOf(hold, time)).Min();
 
-    /// <summary>The node has this started here.</summary>
+    /// <summary>Handles the node's command to start a resource.</summary>
     public void Start(KeeperCommand.Start start, ConsumerTime time)
     {
         var hold = new Hold(new ConsumerRecord(start.Name, start.Hold, start.StopTimeoutMs));
@@ -61,14 +60,14 @@ internal sealed class ConsumerTable
         foreach (var other in older) Stop(other, "replaced by a newer start", time);
     }
 
-    /// <summary>The node has this stopped.</summary>
+    /// <summary>Handles the node's command to stop a resource.</summary>
     public void Stop(KeeperCommand.Stop stop, ConsumerTime time)
     {
         if (_holds.Find(hold => hold.Number == stop.Hold) is { } held) Stop(held, AsAsked, time, stop.StopTimeoutMs);
         else _effects.Tell(new KeeperEvent.Stopped(stop.Name, stop.Hold, "nothing of it runs here", Failed: false, LeaseEnded: false));
     }
 
-    /// <summary>A program offers itself, and may still have something since an earlier call.</summary>
+    /// <summary>Handles a client's offer to serve a resource. The client may still be running an instance from an earlier call.</summary>
     public void Offer(ConsumerProgram program, ulong stillHas, ConsumerTime time)
     {
         _programs.Add(program);
@@ -90,10 +89,10 @@ internal sealed class ConsumerTable
         else Runs(held);
     }
 
-    /// <summary>A program wants to know for how long it may go on.</summary>
+    /// <summary>Handles a client's renewal request and replies with how long it may keep running the resource.</summary>
     public void Ask(ConsumerProgram program, ServeAsk ask, ConsumerTime time)
     {
-        // What has run out once does not begin again: the program may have stopped, and another node may have started it.
+        // An expired grant is never renewed: the client may have stopped, and another node may have started the resource.
         if (Find(program, ask.Hold) is not { } hold || time.Now >= hold.Until)
         {
             TellStop(program, ask.Hold);
@@ -106,30 +105,30 @@ internal sealed class ConsumerTable
         program.Tell(new ServeResponse { Time = new ServeTime { Hold = ask.Hold, Sent = ask.Sent, RunMs = Milliseconds(run), EndMs = Milliseconds(left) } });
     }
 
-    /// <summary>A program has begun.</summary>
+    /// <summary>Handles a client's report that it has started the resource.</summary>
     public void Started(ConsumerProgram program, ServeStarted started)
     {
         if (Find(program, started.Hold) is { Phase: Phase.Starting } hold) Runs(hold);
     }
 
-    /// <summary>Nothing of it is left in the program.</summary>
+    /// <summary>Handles a client's report that the resource has completely stopped.</summary>
     public void Ended(ConsumerProgram program, ServeEnded ended, ConsumerTime time)
     {
         if (ended.Failed || ended.Withdraws) _programs.Remove(program);
-        if (ended.Failed && !ended.Withdraws) _programs.Add(program);   // another one tries first
+        if (ended.Failed && !ended.Withdraws) _programs.Add(program);   // move the client to the back, so that another client is tried first
         if (Find(program, ended.Hold) is not { } hold) return;
         if (hold.Phase == Phase.Stopping) End(hold, hold.StopReason, hasFailed: false, leaseEnded: false, time);
         else End(hold, ended.Reason.Length > 0 ? Printable.Text(ended.Reason.ReplaceLineEndings(" "), ReasonLengthMax) : "its program ended it", ended.Failed || ended.OutOfTime, ended.OutOfTime, time);
     }
 
-    /// <summary>The call of a program is over. What it has may go on in it until its time has passed.</summary>
+    /// <summary>Removes a client whose call has ended. The client may keep running its resource until the granted time expires.</summary>
     public void Leave(ConsumerProgram program)
     {
         _programs.Remove(program);
         foreach (var hold in _holds.Where(hold => hold.Program == program)) hold.Program = null;
     }
 
-    /// <summary>Time has passed.</summary>
+    /// <summary>Ends the instances whose granted time and safety margin have passed.</summary>
     public void Tick(ConsumerTime time)
     {
         foreach (var hold in _holds.FindAll(hold => hold.Phase != Phase.Waiting && time.Now >= EndOf(hold, time)))
@@ -137,7 +136,7 @@ internal sealed class ConsumerTable
             if (hold.Program is { } program)
             {
                 TellStop(program, hold.Number);
-                if (_programs.Remove(program)) _programs.Add(program);   // another one tries first
+                if (_programs.Remove(program)) _programs.Add(program);   // move the client to the back, so that another client is tried first
             }
 
             if (hold.Phase == Phase.Stopping) End(hold, $"{hold.StopReason}; its program did not say so, and its time has run out", hasFailed: false, leaseEnded: false, time);
@@ -167,7 +166,7 @@ internal sealed class ConsumerTable
             return;
         }
 
-        // On disk before it is told: a later daemon must know what a program may have.
+        // Write the record before notifying the client, so that the next daemon run knows what the client may be running.
         (hold.Phase, hold.Program, hold.Until) = (Phase.Starting, first, time.Until);
         if (Remember() is { } failure) End(hold, failure, hasFailed: true, leaseEnded: false, time);
         else first.Tell(new ServeResponse { Start = new ServeStart { Hold = hold.Number } });
@@ -190,14 +189,14 @@ internal sealed class ConsumerTable
     private void End(Hold hold, string reason, bool hasFailed, bool leaseEnded, ConsumerTime time)
     {
         _holds.Remove(hold);
-        Remember();   // if it fails, a later daemon waits for what has ended: no harm
+        Remember();   // a failure is harmless: the next daemon run merely waits for an instance that has already stopped
         _effects.Tell(new KeeperEvent.Stopped(hold.Name, hold.Number, reason, hasFailed, leaseEnded));
         if (_holds.Find(other => other.Name == hold.Name) is { Phase: Phase.Waiting } next) Begin(next, time);
     }
 
     private string? Remember() => _effects.Remember([.. _holds.Where(hold => hold.Phase != Phase.Waiting).Select(hold => hold.Record)]);
 
-    /// <summary>One start.</summary>
+    /// <summary>One instance of a resource, from its start command until it has stopped.</summary>
     private sealed class Hold(ConsumerRecord record)
     {
         public ConsumerRecord Record { get; } = record;
@@ -208,13 +207,13 @@ internal sealed class ConsumerTable
 
         public Phase Phase { get; set; }
 
-        /// <summary>Null: its call is lost.</summary>
+        /// <summary>The client that runs this instance, or null if its call was lost.</summary>
         public ConsumerProgram? Program { get; set; }
 
-        /// <summary>The end of the longest time that its program was, or may have been, told.</summary>
+        /// <summary>The latest expiry time that the client was granted or may have been granted.</summary>
         public long Until { get; set; }
 
-        /// <summary>From then on its program gets no more time.</summary>
+        /// <summary>The time after which the client's grant is no longer renewed.</summary>
         public long ExtendedUntil { get; set; } = long.MaxValue;
 
         public string StopReason { get; set; } = "";

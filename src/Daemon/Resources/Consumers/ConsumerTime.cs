@@ -1,11 +1,11 @@
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>What an input to <see cref="ConsumerTable"/> needs to know of time: CLOCK_MONOTONIC, nanoseconds.</summary>
-/// <param name="Until">Until when this node may hold what it has. Read before <paramref name="Now"/>: a renewal that came after an end is never taken for one in time.</param>
-/// <param name="Now">The time.</param>
-/// <param name="Lease">How long a lease is that was just renewed.</param>
+/// <summary>The times that accompany each input to <see cref="ConsumerTable"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
+/// <param name="Until">The expiry of this node's lease. It is read before <paramref name="Now"/>, so that a renewal after expiry is never mistaken for a timely one.</param>
+/// <param name="Now">The current time.</param>
+/// <param name="Lease">The full duration of a freshly renewed lease.</param>
 internal readonly record struct ConsumerTime(long Until, long Now, long Lease)
 {
-    /// <summary>This node may hold nothing now.</summary>
+    /// <summary>True if this node's lease has expired, so that it may hold no resources.</summary>
     public bool IsOver => Now >= Until;
 }

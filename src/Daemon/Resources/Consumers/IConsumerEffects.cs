@@ -2,15 +2,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>What <see cref="ConsumerTable"/> asks of its surroundings.</summary>
+/// <summary>The side effects that <see cref="ConsumerTable"/> requests from its host.</summary>
 internal interface IConsumerEffects
 {
-    /// <summary>Writes down what programs may have, for a later daemon. Null: it is written; else a sentence that says why not.</summary>
+    /// <summary>Saves the resources that clients may be running, for the next daemon run. Returns null on success, otherwise an error message.</summary>
     string? Remember(IReadOnlyList<ConsumerRecord> holds);
 
-    /// <summary>Tells the node how an order went, as a keeper does.</summary>
+    /// <summary>Reports the result of a command to the node, with the same events that a keeper uses.</summary>
     void Tell(KeeperEvent told);
 
-    /// <summary>A program has begun to offer itself: earlier failures here say nothing any more.</summary>
+    /// <summary>Reports that a client has offered to serve a resource, which makes the resource's earlier failures on this node obsolete.</summary>
     void Offered(string name);
 }
