@@ -12,15 +12,15 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon;
 
-/// <summary>AdminService of proto/membership/v1/admin.proto: votes in the whole cluster, this daemon's membership and keys. Who may call it is decided before.</summary>
-/// <param name="host">The ring thread.</param>
-/// <param name="configuration">Knows the nodes.</param>
-/// <param name="kept">Who waits for a change, and what it led to.</param>
-/// <param name="protoQuorum">Nodes by their names.</param>
-/// <param name="reload">Reads the files again.</param>
-/// <param name="leave">Begins to leave as SIGTERM does; returns at once.</param>
-/// <param name="whoAmI">Who the caller is, and what it may do; the access layer answers.</param>
-/// <param name="time">Limits the waiting.</param>
+/// <summary>Implements AdminService (proto/membership/v1/admin.proto): cluster-wide vote changes, leaving the cluster, and reloading the configuration and keys. Calls are authorized before they reach this class.</summary>
+/// <param name="host">The host of the ring thread.</param>
+/// <param name="configuration">The active configuration, used to look up nodes.</param>
+/// <param name="kept">The pending vote changes and the resulting quorum and configuration states.</param>
+/// <param name="protoQuorum">Replaces node ids with node names in messages.</param>
+/// <param name="reload">Reloads the configuration and key files.</param>
+/// <param name="leave">Starts a graceful shutdown, as SIGTERM does, and returns immediately.</param>
+/// <param name="whoAmI">Asks the access layer for the caller's identity and permissions.</param>
+/// <param name="time">The clock for timeouts.</param>
 internal sealed class AdminApi(
     RingHost host,
     CurrentConfiguration configuration,
@@ -33,12 +33,12 @@ internal sealed class AdminApi(
 {
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    /// <summary>A change of votes that takes longer is answered as unknown; the deadline of the call may be shorter.</summary>
+    /// <summary>The timeout for a vote change, after which its outcome is reported as unknown. The call's own deadline may be shorter.</summary>
     public static readonly TimeSpan ChangeMax = TimeSpan.FromSeconds(30);
 
     private readonly ProtoConfiguration _protoConfiguration = new(configuration, kept.Views, reload);
 
-    /// <summary>For all members to read their files.</summary>
+    /// <summary>How long to wait for all members to reload their configuration files.</summary>
     private static readonly TimeSpan ReadMax = TimeSpan.FromSeconds(5);
 
     public override async Task<Proto.SetVotesResponse> SetVotes(Proto.SetVotesRequest request, ServerCallContext context)
@@ -49,7 +49,7 @@ internal sealed class AdminApi(
 
     public override async Task<Proto.SetExpectedVotesResponse> SetExpectedVotes(Proto.SetExpectedVotesRequest request, ServerCallContext context)
     {
-        if (request.Votes == 0) throw ApiErrors.Invalid("EXPECTED_VOTES", "expected votes are 0, not at least 1. Give the votes of all nodes that belong to the cluster.");
+        if (request.Votes == 0) throw ApiErrors.Invalid("EXPECTED_VOTES", "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
         await ChangeAsync(new QuorumChange.SetExpected(request.Votes), context.CancellationToken);
         return new Proto.SetExpectedVotesResponse { VotesNeeded = kept.Verdicts.Current?.State.Needed ?? 0 };
     }
@@ -60,14 +60,14 @@ internal sealed class AdminApi(
         return new Proto.CancelWaitForAllResponse();
     }
 
-    /// <summary>Begins to leave; the answer of this call is still written.</summary>
+    /// <summary>Starts leaving the cluster. The response to this call is still sent.</summary>
     public override Task<Proto.LeaveResponse> Leave(Proto.LeaveRequest request, ServerCallContext context)
     {
         leave();
         return Task.FromResult(new Proto.LeaveResponse());
     }
 
-    /// <summary>What the files would change; applies what can be applied when asked to.</summary>
+    /// <summary>Reports what a reload of the files would change. If requested, also applies the changes that need no restart.</summary>
     public override async Task<Proto.ReloadResponse> Reload(Proto.ReloadRequest request, ServerCallContext context)
     {
         var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken).OrStopped();
@@ -86,7 +86,7 @@ internal sealed class AdminApi(
         return _protoConfiguration.Of(configuration, resources);
     }
 
-    /// <summary>Every member reads its file. Who does not answer in time is seen in what is reported then.</summary>
+    /// <summary>Asks every member to reload its configuration file. A member that does not respond in time shows up in the configuration report that follows.</summary>
     private async Task ReadEverywhereAsync(CancellationToken cancellationToken)
     {
         var number = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
@@ -104,7 +104,7 @@ internal sealed class AdminApi(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // What they said last is reported.
+            // On timeout, the report uses the last state that each member sent.
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class AdminApi(
         {
             await host.ActAsync(loop => loop.Node.ChangeQuorum(loop.Now, change, tag, loop), cancellationToken).OrStopped();
             var ended = await Task.WhenAny(done, host.Completion).WaitAsync(ChangeMax, time, cancellationToken);
-            if (ended != done) throw ApiErrors.Stopped("this node left the cluster before the change was decided; ask another node what holds.");
+            if (ended != done) throw ApiErrors.Stopped("this node left the cluster before the change was decided. Check the current state on another node.");
             if (await done is { } refused)
                 throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.WithNames(refused)}. Nothing was changed.").ToException();
         }
@@ -126,7 +126,7 @@ internal sealed class AdminApi(
             throw RichError.Of(
                 StatusCode.DeadlineExceeded,
                 "QUORUM_CHANGE_PENDING",
-                $"the change was not decided within {ChangeMax.TotalSeconds} s and may still take effect. See what holds: mbr quorum status.").ToException();
+                $"the change was not decided within {ChangeMax.TotalSeconds} s and may still take effect. Check the current state with: mbr quorum status.").ToException();
         }
         finally
         {

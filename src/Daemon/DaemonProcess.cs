@@ -34,26 +34,26 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon;
 
-/// <summary>One run of the daemon, from the checked command line to the exit code.</summary>
-/// <remarks>Starts in the order configuration, keys, state directory, socket, ring thread, clients; ready is told last. Ends in the reverse order.</remarks>
+/// <summary>Runs the daemon from the parsed command line to the exit code.</summary>
+/// <remarks>The startup order is configuration, keys, state directory, socket, ring thread, client API. Readiness is reported last. Shutdown runs in reverse order.</remarks>
 internal sealed class DaemonProcess
 {
     private const string Terminated = "SIGTERM";
 
-    /// <summary>A leave that takes longer is given up.</summary>
+    /// <summary>The timeout for leaving the ring gracefully.</summary>
     private static readonly TimeSpan LeaveMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>After it the ring thread is stopped without leaving; when it takes longer it hangs, and the process ends around it.</summary>
+    /// <summary>How long to wait for the ring thread to stop after a graceful leave has timed out. After that the thread is considered hung, and the process exits without it.</summary>
     private static readonly TimeSpan RingStopMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Clients' calls that take longer to end after the ring has been left are cut off: the time a client has to read its last receipts.</summary>
+    /// <summary>How long clients have to read their last receipts after the node has left the ring. Calls that are still open then are aborted.</summary>
     private static readonly TimeSpan ServerStopMax = TimeSpan.FromSeconds(5);
 
     private readonly CommandLine _line;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly long _started = Stopwatch.GetTimestamp();
-    private readonly ClusterConfiguration _configuration;   // of the start: what stays while the daemon runs
+    private readonly ClusterConfiguration _configuration;   // as read at startup; used for settings that cannot change at run time
     private readonly CurrentConfiguration _current;
     private readonly NodeConfiguration _self;
     private readonly string _socket;
@@ -65,11 +65,11 @@ internal sealed class DaemonProcess
     private readonly RingLog _ringLog;
     private readonly ServiceManager _manager;
     private readonly ChronicleAbility _chronicle;
-    private readonly DecisionLog _decisions = new();   // of the ring thread
+    private readonly DecisionLog _decisions = new();   // used only on the ring thread
     private readonly DaemonCounters _counters = new(TimeProvider.System);
     private readonly ConfigurationFeed _configurationFeed = new();
     private readonly TaskCompletionSource<string> _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private DaemonTelemetry? _telemetry;   // what happens before it has started is only logged
+    private DaemonTelemetry? _telemetry;   // events that occur before telemetry starts are only logged
 
     private DaemonProcess(CommandLine line, ILoggerFactory loggers, ClusterConfiguration configuration, NodeConfiguration self)
     {
@@ -88,15 +88,15 @@ internal sealed class DaemonProcess
         _manager = ServiceManager.OfThisProcess((state, why) => Log.NotifyFailed(_logger, state, why, Environment.GetEnvironmentVariable("NOTIFY_SOCKET") ?? ""));
     }
 
-    /// <summary>Runs until a signal or the ring ends it.</summary>
-    /// <exception cref="StartException">It cannot start.</exception>
+    /// <summary>Runs the daemon until it receives a stop signal or the ring thread ends. Returns the exit code.</summary>
+    /// <exception cref="StartException">The daemon cannot start.</exception>
     public static async Task<int> RunAsync(CommandLine line)
     {
         var result = ConfigurationCheck.Read(line.ConfigFile, line.Node);
         if (result.Configuration is not { } configuration) throw new StartException(ExitCode.Configuration, string.Join('\n', result.Mistakes));
         var self = (line.Node is { } name ? configuration.Find(name) : OwnNode.OfThisMachine(configuration.Nodes)) ?? throw new StartException(
-            ExitCode.InputOutput,   // its unit tries again: a machine may be up before its switch, and have no address yet
-            $"{line.ConfigFile}: this machine ({Dns.GetHostName()}) is none of the nodes {string.Join(", ", configuration.Nodes.Select(node => node.Name))}, neither by its name nor by an address that it has now. Correct the names, or start with --node NAME.");
+            ExitCode.InputOutput,   // systemd retries on this code: a host may boot before its switch and have no address yet
+            $"{line.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. Correct the node names, or start with --node NAME.");
         using var loggers = LogSetup.Create(line.LogFormat ?? LogSetup.Default, line.LogLevel);
         var daemon = new DaemonProcess(line, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
@@ -114,7 +114,7 @@ internal sealed class DaemonProcess
     {
         using var failures = BackgroundLog.Watch(_logger, _stop, static exception => exception is RingStoppedException);
         var logging = _ringLog.RunAsync();
-        logging.StopOnFailure("the log of the ring");
+        logging.StopOnFailure("ring event logging");
         using var term = Signals.On(PosixSignal.SIGTERM, () => _stop.TrySetResult(Terminated));
         using var interrupt = Signals.On(PosixSignal.SIGINT, () => _stop.TrySetResult("SIGINT"));
         using var hangup = Signals.On(PosixSignal.SIGHUP, _configurationFeed.AskToRead);
@@ -150,7 +150,7 @@ internal sealed class DaemonProcess
         return code;
     }
 
-    // Clients are served from here on, until a signal or the ring ends it.
+    // Serves clients until a stop signal arrives or the ring thread ends, then shuts down.
     private async Task<int> ServeAsync(NodeHere node, RingMetrics metrics, IReadOnlyList<ClusterKey> keys, ClientAccess access, DaemonTelemetry telemetry, WitnessFollower witness, ResourceFeed resources)
     {
         using var leaving = new CancellationTokenSource();
@@ -164,14 +164,14 @@ internal sealed class DaemonProcess
         access.Started();
         Log.Ready(_logger, (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds, _self.Name, _socket);
         if (telemetry.Page is { } page) Log.PageServed(_logger, page);
-        _manager.Ready($"node {_self.Name} of {_configuration.Cluster}: looking for the others");
+        _manager.Ready($"node {_self.Name} of {_configuration.Cluster}: looking for other nodes");
 
         using var ends = new CancellationTokenSource();
         var keeping = Task.WhenAll(abilities.SelectMany(ability => ability.Start(ends.Token)).Select(loop => BackgroundLog.SuperviseAsync(loop, _stop)).ToList());
         await Task.WhenAny(_stop.Task, node.Host.Completion);
         var signal = _stop.Task.IsCompleted ? await _stop.Task : null;
         _manager.Stopping();
-        await leaving.CancelAsync();   // what is taken from here on would be refused anyway
+        await leaving.CancelAsync();   // the ring would reject any message accepted from now on
         if (signal is not null)
         {
             foreach (var ability in abilities) await ability.GiveBackAsync(signal == Terminated);
@@ -186,7 +186,7 @@ internal sealed class DaemonProcess
         return exit?.Code ?? ExitCode.Ok;
     }
 
-    /// <summary>All that this daemon can do, in the order in which it is given back when somebody wants the daemon to stop.</summary>
+    /// <summary>Creates all modules of the daemon, in the order in which they release what they hold at shutdown.</summary>
     private IReadOnlyList<IAbility> Abilities(
         NodeHere node, RingMetrics metrics, IReadOnlyList<ClusterKey> keys, ClientAccess access, DaemonTelemetry telemetry, WitnessFollower witness, ResourceFeed resources, LaneDoor? lanes, CancellationToken leaving)
     {
@@ -202,7 +202,7 @@ internal sealed class DaemonProcess
             witness.Follow(inForce);
             _chronicle.InForce(inForce);
         }, _logger);
-        _configurationFeed.Changed();   // the first look
+        _configurationFeed.Changed();   // triggers the initial check of the committed configuration
         var problems = Problems(node, metrics, reload, resources);
         telemetry.Source.Judge = async cancel => (await problems.LookAsync(cancel)).Problems;
         var membership = new MembershipApi(
@@ -271,7 +271,7 @@ internal sealed class DaemonProcess
     private string KeeperDirectory =>
         Path.GetFullPath(_line.KeeperDirectory ?? (_manager.IsThere ? CommandLine.DefaultKeeperDirectory : Path.Combine(_line.StateDirectory, "keeper")));
 
-    /// <summary>Null: this node needs none.</summary>
+    /// <summary>Opens this node's keeper directory. Returns null if the configuration needs no keeper.</summary>
     private KeeperPlace? TakeKeeper() => !_configuration.NeedsKeeper
         ? null
         : KeeperPlace.Take(KeeperDirectory, lease => new ConsumerHost(_self, KeeperDirectory, lease, () => ReplicationOptions.LeaseOf(_current.Value.Timing.LinkDown), _logger, TimeProvider.System));
@@ -330,7 +330,7 @@ internal sealed class DaemonProcess
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"clients cannot be served at {_socket}{(_configuration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {unusable.Message} Name another socket with --socket PATH, or correct api.tcp.");
+            throw new StartException(ExitCode.InputOutput, $"cannot listen for clients at {_socket}{(_configuration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {unusable.Message} Choose another socket with --socket PATH, or correct api.tcp.");
         }
     }
 
@@ -341,10 +341,10 @@ internal sealed class DaemonProcess
     }
 
     private static ClientsNow Sum(ClientsNow left, ClientsNow right) =>
-        new(left.Connected + right.Connected, left.QueuedBytes + right.QueuedBytes, left.Gone + right.Gone, left.Cut + right.Cut, left.SinceCut);   // told to the same one by both
+        new(left.Connected + right.Connected, left.QueuedBytes + right.QueuedBytes, left.Gone + right.Gone, left.Cut + right.Cut, left.SinceCut);   // both APIs report disconnections to the same tracker
 
-    /// <summary>Leaves where that is still to be done; null where the ring thread hangs.</summary>
-    /// <param name="signal">Null: the ring thread has ended by itself.</param>
+    /// <summary>Leaves the ring unless the ring thread has already ended. Returns the thread's exit status, or null if the thread hangs.</summary>
+    /// <param name="signal">The reason for the shutdown, or null if the ring thread ended by itself.</param>
     private async Task<RingExit?> LeaveAsync(RingHost host, string? signal)
     {
         var from = Stopwatch.GetTimestamp();
@@ -371,7 +371,7 @@ internal sealed class DaemonProcess
         return exit;
     }
 
-    // Every message that was taken has its receipt by now; a client that reads them slowly gets its time, because the server would reset its stream.
+    // Every accepted message has a receipt by now. Slow clients get time to read their receipts, because stopping the server would reset their streams.
     private async Task EndCallsAsync(IReadOnlyList<IAbility> abilities, CancellationToken limit)
     {
         try

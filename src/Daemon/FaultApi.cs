@@ -10,7 +10,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon;
 
-/// <summary>FaultService: the test transport. Refused unless the daemon was started with --allow-fault-injection.</summary>
+/// <summary>Implements FaultService, which injects faults for tests. Calls are rejected unless the daemon was started with --allow-fault-injection.</summary>
 internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool isAllowed) : Proto.FaultService.FaultServiceBase, IAbility
 {
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
@@ -26,7 +26,7 @@ internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool
     {
         CheckAllowed();
         var max = (long)RingHost.FreezeMax.TotalMilliseconds;
-        if (request.DurationMs < 1 || request.DurationMs > max) throw Invalid($"duration_ms is {request.DurationMs}, not 1 to {max}");
+        if (request.DurationMs < 1 || request.DurationMs > max) throw Invalid($"duration_ms is {request.DurationMs}, but must be 1 to {max}");
         await host.Freeze(TimeSpan.FromMilliseconds(request.DurationMs), context.CancellationToken).OrStopped();
         return new Proto.FreezeResponse();
     }
@@ -38,29 +38,29 @@ internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool
         if (fault.Peer != 0)
         {
             peer = fault.Peer <= ushort.MaxValue ? new NodeId((ushort)fault.Peer) : default;
-            if (!configuration.Table.TryPosition(peer.Value, out _)) throw Invalid($"faults[{index}].peer is {fault.Peer}, not a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) and not 0 for all");
+            if (!configuration.Table.TryPosition(peer.Value, out _)) throw Invalid($"faults[{index}].peer is {fault.Peer}, but must be a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) or 0 for all nodes");
         }
         LinkId? link = null;
         var last = (char)('A' + configuration.Nodes[0].Links.Count - 1);
         if (fault.Link.Length > 0)
         {
-            if (fault.Link.Length != 1 || fault.Link[0] < 'A' || fault.Link[0] > last) throw Invalid($"faults[{index}].link is {Printable.Value(fault.Link)}, not A to {last} and not empty for all");
+            if (fault.Link.Length != 1 || fault.Link[0] < 'A' || fault.Link[0] > last) throw Invalid($"faults[{index}].link is {Printable.Value(fault.Link)}, but must be A to {last}, or empty for all links");
             link = new LinkId((byte)(fault.Link[0] - 'A'));
         }
-        if (!(fault.Loss is >= 0 and <= 1)) throw Invalid($"faults[{index}].loss is {fault.Loss}, not 0 to 1");
+        if (!(fault.Loss is >= 0 and <= 1)) throw Invalid($"faults[{index}].loss is {fault.Loss}, but must be 0 to 1");
         var direction = fault.Direction switch
         {
             Proto.Direction.Unspecified => FaultDirection.Both,
             Proto.Direction.In => FaultDirection.In,
             Proto.Direction.Out => FaultDirection.Out,
-            _ => throw Invalid($"faults[{index}].direction is {(int)fault.Direction}, not 0 (both), 1 (in) or 2 (out)"),
+            _ => throw Invalid($"faults[{index}].direction is {(int)fault.Direction}, but must be 0 (both), 1 (in) or 2 (out)"),
         };
         return new FaultRule(peer, link, direction, fault.Loss);
     }
 
     private void CheckAllowed()
     {
-        if (!isAllowed) throw RichError.Of(StatusCode.Unimplemented, "FAULTS_NOT_ALLOWED", "this daemon does not inject faults: start it with --allow-fault-injection, on test clusters only").ToException();
+        if (!isAllowed) throw RichError.Of(StatusCode.Unimplemented, "FAULTS_NOT_ALLOWED", "fault injection is disabled on this daemon: start it with --allow-fault-injection, on test clusters only").ToException();
     }
 
     private static RpcException Invalid(string why) => ApiErrors.Invalid("FAULT_RULE", why);

@@ -5,10 +5,10 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon;
 
-/// <summary>Tells the service manager that the ring thread answers, and which view it has.</summary>
-/// <param name="manager">Is told.</param>
-/// <param name="node">This one.</param>
-/// <param name="views">Recent views.</param>
+/// <summary>Sends watchdog keep-alives to systemd while the ring thread is responsive, and reports the current view as the unit's status.</summary>
+/// <param name="manager">The service manager to notify.</param>
+/// <param name="node">The local node.</param>
+/// <param name="views">The history of recent views.</param>
 internal sealed class ManagerFeed(ServiceManager manager, NodeHere node, ViewHistory views) : IAbility
 {
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [FeedWatchdogAsync(cancellationToken), TellViewsAsync(cancellationToken)];
@@ -36,7 +36,7 @@ internal sealed class ManagerFeed(ServiceManager manager, NodeHere node, ViewHis
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed class ManagerFeed(ServiceManager manager, NodeHere node, ViewHis
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
     }
 }

@@ -24,14 +24,14 @@ try
 catch (StartException refused)
 {
     Console.Error.WriteLine(refused.Message);
-    // `systemctl status` has it on its first lines, also where the log is not at hand.
-    ServiceManager.OfThisProcess(static (_, why) => Console.Error.WriteLine($"the service manager cannot be told: {why}"))
-        .Status($"does not start: {refused.Message.Split('\n')[0]}");
+    // `systemctl status` shows this text in its first lines, even when the log is not available.
+    ServiceManager.OfThisProcess(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
+        .Status($"failed to start: {refused.Message.Split('\n')[0]}");
     return refused.ExitCode;
 }
 catch (Exception mistake)
 {
-    // Nothing below has an answer to it: say what it is, so that it can be reported, and stop.
-    Console.Error.WriteLine($"membershipd: stopped by a mistake in the program; please report it:\n{mistake}");
+    // No lower layer handled this exception. Print it so that it can be reported, and exit.
+    Console.Error.WriteLine($"membershipd: stopped by an internal error; please report it:\n{mistake}");
     return ExitCode.Internal;
 }

@@ -15,22 +15,22 @@ using Membership.Totem;
 
 namespace Membership.Daemon;
 
-/// <summary>Hands what the node reports to those who keep it or act on it: the delivery log, the view history, the receipts, the node states, the log lines and the feeds. Ring thread.</summary>
+/// <summary>Routes the node's events to the components that store or act on them: the delivery log, view history, receipts, node states, log and feeds. Called on the ring thread.</summary>
 internal sealed class RingObserver(
     NodeId self, ulong boot, RingRecords kept, Action<RingEvent> logLine, WitnessFeed? witness = null, ResourceFeed? resources = null, LockFeed? locks = null, ConfigurationFeed? configuration = null,
     ProblemBook? problems = null) : IRingObserver
 {
-    /// <summary>What this observer counts for telemetry.</summary>
+    /// <summary>The ring metrics that this observer collects for telemetry.</summary>
     public RingMetrics Metrics { get; } = new(self, () => resources?.KeeperAnswers);
 
-    private readonly List<ulong> _done = [];   // operations of which nobody was told yet
+    private readonly List<ulong> _done = [];   // completed operations whose callers have not been notified yet
     private readonly TurnWakes _wakes = new();
     private Instant _now;
-    private long _time;   // the same instant as CLOCK_MONOTONIC
+    private long _time;   // _now expressed as CLOCK_MONOTONIC nanoseconds
     private bool _viewInstalled;
     private bool _verdictChanged;
     private bool _configurationChanged;
-    private FailoverState? _resources;   // the newest that was not handed on yet
+    private FailoverState? _resources;   // the latest resource state, if it has not been published yet
 
     public void SetTime(Instant now, long time) => (_now, _time) = (now, time);
 
@@ -143,7 +143,7 @@ internal sealed class RingObserver(
     public void BatchEnd()
     {
         kept.Receipts.Now = _time;
-        kept.Groups.BatchEnd(_wakes);     // first: a session that is woken for its receipts finds its events too
+        kept.Groups.BatchEnd(_wakes);     // before the receipts, so that a session woken for a receipt also sees its events
         kept.Receipts.BatchEnd(_wakes);
         kept.Deliveries.Publish();
         if (_viewInstalled) kept.Views.Publish();
@@ -154,7 +154,7 @@ internal sealed class RingObserver(
         _wakes.Run();
     }
 
-    /// <summary>The state first: who is told that his operation is done finds its effect.</summary>
+    /// <summary>Publishes the resource state, then completes the finished operations. In this order, a caller whose operation has completed always sees its effect.</summary>
     private void TellResources()
     {
         if (resources is null) return;

@@ -5,17 +5,17 @@ using Membership.Daemon.Views;
 
 namespace Membership.Daemon;
 
-/// <summary>Everything that keeps what the ring thread reports, for the services to read: written by <see cref="RingObserver"/> alone.</summary>
-/// <param name="Deliveries">Recent messages and views in their one order.</param>
+/// <summary>The stores that hold the ring thread's events for the gRPC services to read. Only <see cref="RingObserver"/> writes to them.</summary>
+/// <param name="Deliveries">Recent messages and views, in total order.</param>
 /// <param name="Views">Recent views.</param>
-/// <param name="Verdicts">Recent verdicts about quorum.</param>
-/// <param name="Changes">Who waits for a change of votes.</param>
-/// <param name="Groups">Who reads which group.</param>
-/// <param name="Receipts">Who waits for which message.</param>
-/// <param name="States">The standing of each configured node.</param>
+/// <param name="Verdicts">Recent quorum states.</param>
+/// <param name="Changes">The calls that are waiting for a vote change to be decided.</param>
+/// <param name="Groups">The sessions that subscribe to each process group.</param>
+/// <param name="Receipts">The senders that are waiting for the receipt of a message.</param>
+/// <param name="States">The membership state of each configured node.</param>
 internal sealed record RingRecords(
     DeliveryLog Deliveries, ViewHistory Views, QuorumHistory Verdicts, PendingChanges Changes, GroupHub Groups, ReceiptTable Receipts, NodeStates States)
 {
-    /// <summary>What was in force for the cluster, and what the files of its members said.</summary>
+    /// <summary>The history of the cluster's committed configuration and of the configuration files that its members reported.</summary>
     public ConfigurationHistory Configurations { get; } = new();
 }

@@ -3,15 +3,15 @@ using Membership.Grpc.Failures;
 
 namespace Membership.Grpc;
 
-/// <summary>Channels whose connections are made by this project.</summary>
+/// <summary>Creates gRPC channels that open their connections through a custom connect function.</summary>
 public static class ClientChannel
 {
     private const int StreamWindowBytes = 1 << 20;
 
-    /// <summary>Makes a channel that connects with its first call.</summary>
-    /// <param name="address">Named in each request.</param>
-    /// <param name="connect">Brings a stream that speaks HTTP/2.</param>
-    /// <param name="maxReceiveBytes">Bound of one received message.</param>
+    /// <summary>Creates a channel that connects on its first call.</summary>
+    /// <param name="address">The server address that is sent with each request.</param>
+    /// <param name="connect">Opens a stream to the server that is ready for HTTP/2.</param>
+    /// <param name="maxReceiveBytes">The maximum size of a received message, in bytes.</param>
     public static GrpcChannel Open(string address, Func<CancellationToken, Task<Stream>> connect, int maxReceiveBytes)
     {
         ArgumentNullException.ThrowIfNull(connect);

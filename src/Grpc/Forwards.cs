@@ -1,5 +1,5 @@
-// Programs that were compiled while these types lived in this assembly go on working: the runtime finds them where they are now.
-// Nothing else needs this file. A line that goes breaks those programs; tests/Packages.Tests runs one.
+// These type forwards keep programs working that were compiled when the types were still defined in this assembly.
+// That is the only purpose of this file. Removing a line breaks such programs; tests/Packages.Tests runs one of them.
 extern alias GrpcNetCommon;
 
 using System.Runtime.CompilerServices;

@@ -3,13 +3,13 @@ using Grpc.Core;
 
 namespace Membership.Grpc;
 
-/// <summary>Fast writing of streams: what is ready travels together, and nothing waits once nothing more is ready.</summary>
+/// <summary>Writes gRPC streams efficiently: messages that are ready together are batched, and the batch is flushed as soon as no more are ready.</summary>
 public static class StreamWriterExtensions
 {
     private static readonly WriteOptions MoreFollows = new(WriteFlags.BufferHint);
 
-    /// <summary>Writes everything that comes through a channel until it is completed.</summary>
-    /// <remarks>A message is flushed when the channel holds nothing more, and at the latest each 32 kB. Cancel ends the call.</remarks>
+    /// <summary>Writes all messages from a channel to the stream until the channel is completed.</summary>
+    /// <remarks>Messages are flushed when the channel is empty, and at least every 32 kB. Cancellation ends the call.</remarks>
     public static async Task WriteAllAsync<T>(this IAsyncStreamWriter<T> writer, ChannelReader<T> source, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(writer);

@@ -8,11 +8,11 @@ using Status = Grpc.Core.Status;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>The one point that every call of every listener passes: the role its method needs against the role its caller has.</summary>
-/// <remarks>A method that is not in the table is refused, so is a caller whom no rule names. Safe for several threads.</remarks>
+/// <summary>Authorizes every call on every listener by comparing the caller's role with the role that the method requires.</summary>
+/// <remarks>Access is denied by default, both for a method that is not in the method table and for a caller that no rule matches. Thread-safe.</remarks>
 internal sealed class AccessControl
 {
-    /// <summary>The reason of a refusal, for programs.</summary>
+    /// <summary>The machine-readable error reason of a denied call.</summary>
     public const string DeniedReason = "PERMISSION_DENIED";
 
     private readonly MethodTable _methods;
@@ -27,16 +27,16 @@ internal sealed class AccessControl
         (_methods, _roles, _audit, _configurationFile) = (methods, roles, audit, configurationFile);
     }
 
-    /// <summary>Calls refused since the start.</summary>
+    /// <summary>The number of calls denied since the daemon started.</summary>
     public long DeniedCount => Interlocked.Read(ref _denied);
 
-    /// <summary>Who has which role now.</summary>
+    /// <summary>The current role assignments.</summary>
     public RoleBook Roles => _roles;
 
-    /// <summary>Has every call of a server pass here.</summary>
+    /// <summary>Returns server options that route every call through this access check and the audit log.</summary>
     public GrpcServerOptions Guard(GrpcServerOptions options) => options with { Authorize = Authorize, RequestRead = RequestRead, Ended = Ended };
 
-    /// <summary>New rules, from now on; calls under way that their caller may no longer make are ended.</summary>
+    /// <summary>Replaces the role assignments and terminates any running call that is no longer permitted.</summary>
     public void Replace(RoleBook roles)
     {
         _roles = roles;
@@ -46,7 +46,7 @@ internal sealed class AccessControl
         }
     }
 
-    /// <summary>Who a caller is, what he may do and why; and about one method, if asked.</summary>
+    /// <summary>Returns the caller's identity, its role and the rule that grants the role. If a method name is given, also reports whether the caller may call that method.</summary>
     public WhoAmIResponse Describe(ServerCallContext context, string method)
     {
         var caller = Caller.Of(context);
@@ -54,13 +54,13 @@ internal sealed class AccessControl
         var answer = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
         if (method.Length == 0) return answer;
         var asked = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
-            $"there is no method {Printable.Value(method)}. Write it like membership.v1.AdminService/SetVotes; the methods are in proto/membership/v1.", ("method", Printable.Text(method))).ToException();
+            $"method {Printable.Value(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.", ("method", Printable.Text(method))).ToException();
         answer.Needed = asked.Needed;
         answer.Allowed = role >= asked.Needed;
         return answer;
     }
 
-    /// <summary>Hears who has changed something: the caller, the method, its arguments and how it ended.</summary>
+    /// <summary>Called after each state-changing call with the caller, the method, the arguments and the outcome.</summary>
     public Action<string, string, string, string> Told { get; set; } = static (_, _, _, _) => { };
 
     private Status? Authorize(ServerCallContext context)
@@ -71,8 +71,8 @@ internal sealed class AccessControl
         {
             var roles = _roles;
             if (Refusal(roles, caller, method, context.Method, out var role) is { } refusal) return Deny(context, caller, role, method, refusal);
-            _running[context] = new Running(caller, role, method!);   // refused above when it is not in the table
-            if (ReferenceEquals(roles, _roles)) return null;          // else Replace may have looked before this call was there
+            _running[context] = new Running(caller, role, method!);   // an unknown method was denied above
+            if (ReferenceEquals(roles, _roles)) return null;          // otherwise check again: the role update may have missed this call
         }
     }
 
@@ -107,8 +107,8 @@ internal sealed class AccessControl
         var wire = Printable.Text(name.TrimStart('/'), 200);
         var needed = method is null ? "none" : RoleText.Of(method.Needed);
         var message = method is null
-            ? $"{wire} names no role in its proto file and is refused to everybody. Report it: this is a mistake in the program."
-            : $"{wire} needs the role {needed}; you are {caller.Identity} with the role {RoleText.Of(role)} ({because}). {Remedy(caller, method.Needed)}";
+            ? $"{wire} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
+            : $"{wire} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Of(role)} ({because}). {Remedy(caller, method.Needed)}";
         return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,
             ("method", wire), ("role_needed", needed), ("role", RoleText.Of(role)), ("identity", caller.Identity), ("because", because));
     }
@@ -120,16 +120,16 @@ internal sealed class AccessControl
             Caller.Process process => $"user:{_roles.Accounts.NameOf(process.Peer.UserId)}",
             Caller.Certificate { Names: [var name, ..] } => $"cert:{Printable.Text(name, 200)}",
             Caller.Certificate => "a certificate that has a name",
-            _ => "a caller it can know: over the Unix socket or with a certificate",
+            _ => "an identifiable caller (one that uses the Unix socket or a certificate)",
         };
-        return $"To allow it, add {entry} to api.roles.{RoleText.Of(needed)} in {_configurationFile} on this node and send the daemon SIGHUP; root may call without.";
+        return $"To allow the call, add {entry} to api.roles.{RoleText.Of(needed)} in {_configurationFile} on this node and send SIGHUP to the daemon. The root user needs no entry.";
     }
 
     private sealed record Running(Caller Caller, Role Role, MethodAccess Method)
     {
         public string Arguments { get; set; } = "";
 
-        /// <summary>The method can change something, and was not asked to.</summary>
+        /// <summary>True for a dry run: the method can change state, but this request does not ask it to.</summary>
         public bool OnlyLooks { get; set; }
     }
 }

@@ -4,23 +4,23 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>The place of the Unix socket: its directory is made for owner and group only, and a live server's socket is never taken away.</summary>
+/// <summary>Prepares the path of the API's Unix socket. Creates the directory with access for owner and group only, and never removes the socket of a running server.</summary>
 internal static class ApiSocket
 {
-    /// <summary>Of a directory that the daemon makes: others than owner and group do not even reach the socket, unless api.roles names some.</summary>
+    /// <summary>The mode of a socket directory that the daemon creates. Other users cannot reach the socket unless api.roles grants a role to local users.</summary>
     private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
 
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
-    /// <summary>Of the socket. Roles decide who may do what; where some name other users than root and the daemon's, those must be able to connect.</summary>
+    /// <summary>Returns the file mode of the socket. If api.roles grants roles to users other than root and the daemon's user, everyone may connect and the roles restrict the calls.</summary>
     public static UnixFileMode Mode(bool admitsOthers) => admitsOthers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
 
-    /// <summary>Makes the directory and removes what a daemon that was killed left behind.</summary>
-    /// <exception cref="StartException">74: the path cannot be used, or somebody answers there.</exception>
+    /// <summary>Creates the socket directory and removes a stale socket left by a killed daemon.</summary>
+    /// <exception cref="StartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
     public static void Prepare(string path, bool admitsOthers)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
-            throw new StartException(ExitCode.Usage, $"{path}: longer than {ConfigurationReader.SocketPathBytesMax} bytes, the limit of the system for a Unix socket. Choose a shorter path with --socket.");
+            throw new StartException(ExitCode.Usage, $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
@@ -30,16 +30,16 @@ internal static class ApiSocket
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{path}: the socket's directory cannot be used: {failed.Message} Name another place with --socket PATH, or create it for user {UnixPeer.OwnUserId}.");
+            throw new StartException(ExitCode.InputOutput, $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
         }
     }
 
-    // In a directory that anybody may write to without the sticky bit, anybody could put a socket of his own in place of ours.
+    // In a world-writable directory without the sticky bit, any user could replace the daemon's socket with their own.
     private static void CheckWriters(string directory)
     {
         var mode = File.GetUnixFileMode(directory);
         if ((mode & UnixFileMode.OtherWrite) != 0 && (mode & UnixFileMode.StickyBit) == 0)
-            throw new StartException(ExitCode.InputOutput, $"{directory}: everybody may replace files in the socket's directory. Run: chmod o-w {directory}");
+            throw new StartException(ExitCode.InputOutput, $"{directory}: the socket directory is world-writable, so any user could replace the socket. Run: chmod o-w {directory}");
     }
 
     private static void RemoveStale(string path)
@@ -53,14 +53,14 @@ internal static class ApiSocket
         catch (SocketException refused) when (refused.SocketErrorCode == SocketError.ConnectionRefused)
         {
             if (new FileInfo(path).Length > 0 || File.ResolveLinkTarget(path, false) is not null)
-                throw new StartException(ExitCode.InputOutput, $"{path}: is a file, not a socket; it was left alone. Name another place with --socket PATH.");
+                throw new StartException(ExitCode.InputOutput, $"{path}: this is a file, not a socket, so it was not removed. Choose another path with --socket PATH.");
             File.Delete(path);
             return;
         }
         catch (SocketException failed)
         {
-            throw new StartException(ExitCode.InputOutput, $"{path}: cannot find out whether a daemon answers there: {failed.Message} Name another place with --socket PATH.");
+            throw new StartException(ExitCode.InputOutput, $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
         }
-        throw new StartException(ExitCode.InputOutput, $"{path}: another daemon answers there. Stop it, or give this one another place with --socket PATH.");
+        throw new StartException(ExitCode.InputOutput, $"{path}: another daemon is already listening on this socket. Stop it, or choose another path with --socket PATH.");
     }
 }

@@ -6,31 +6,30 @@ using Status = Grpc.Core.Status;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>One line for each call that changes something, and for calls that were refused: who, what, with which arguments, how it ended.</summary>
-/// <remarks>Whoever knocks all day cannot fill the log: refusals of one caller and method are folded, and there are at most ten lines a second of them.
-/// Safe for several threads.</remarks>
+/// <summary>Logs one line for each state-changing call and for denied calls, with the caller, method, arguments and outcome.</summary>
+/// <remarks>A persistent caller cannot flood the log: repeated denials for the same caller and method are merged, and at most ten denials per second are logged. Thread-safe.</remarks>
 internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters counters)
 {
     private const int ArgumentCharactersMax = 300;
 
-    /// <summary>Larger requests are told by their size.</summary>
+    /// <summary>The size limit for logging a request's arguments. For a larger request, only the size is logged.</summary>
     private const int ArgumentBytesMax = 4096;
 
     private const int OutcomeCharactersMax = 200;
 
-    /// <summary>The outcome of a call that did what it was asked for.</summary>
+    /// <summary>The outcome logged for a successful call.</summary>
     public const string Done = "done";
 
-    /// <summary>What a call of a method that does not exist needs.</summary>
+    /// <summary>The required role logged for a method that does not exist.</summary>
     public const string NoMethod = "none";
 
     private readonly Lock _gate = new();
     private readonly LineFolding _folding = new(time);
 
-    /// <summary>A call that changes something has ended.</summary>
+    /// <summary>Logs a completed state-changing call.</summary>
     public void Called(string who, string role, string method, string arguments, string outcome) => AccessLog.Called(logger, who, role, method, arguments, outcome);
 
-    /// <summary>A call was refused. Counted here and nowhere else: by method (those that do not exist together) and the caller's role.</summary>
+    /// <summary>Logs a denied call. This is the only place that counts denials, by method and by the caller's role. All unknown methods share one counter.</summary>
     public void Denied(string who, string role, string method, string needed)
     {
         var what = $"{who} {method}";
@@ -42,10 +41,10 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
         }
     }
 
-    /// <summary>A connection was refused before it could make a call.</summary>
+    /// <summary>Logs a connection that was rejected before it could make a call.</summary>
     public void ConnectionRefused(string remote, string why)
     {
-        var source = remote.LastIndexOf(':') is > 0 and var port ? remote[..port] : remote;   // each try has a port of its own
+        var source = remote.LastIndexOf(':') is > 0 and var port ? remote[..port] : remote;   // drop the port, which differs for each attempt
         lock (_gate)
         {
             TellFolded(_folding.Due());
@@ -53,19 +52,19 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
         }
     }
 
-    /// <summary>Tells what was folded and is due; called about once a second.</summary>
+    /// <summary>Logs the summaries of repeated denials that are due. Called about once per second.</summary>
     public void Flush()
     {
         lock (_gate) TellFolded(_folding.Due());
     }
 
-    /// <summary>Tells everything that was folded, at the end.</summary>
+    /// <summary>Logs all remaining summaries of repeated denials. Called at shutdown.</summary>
     public void FlushAll()
     {
         lock (_gate) TellFolded(_folding.All());
     }
 
-    /// <summary>The arguments of a request on one line.</summary>
+    /// <summary>Formats the arguments of a request as one line.</summary>
     public static string Arguments(object request)
     {
         if (request is not IMessage message) return "";
@@ -73,7 +72,7 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
         return bytes > ArgumentBytesMax ? $"{bytes} bytes" : Printable.Text(JsonFormatter.Default.Format(message), ArgumentCharactersMax);
     }
 
-    /// <summary>How a call ended on one line.</summary>
+    /// <summary>Formats the outcome of a call as one line.</summary>
     public static string Outcome(Status status) =>
         status.StatusCode == StatusCode.OK ? Done : $"{status.StatusCode}: {Printable.Text(status.Detail, OutcomeCharactersMax)}";
 

@@ -8,7 +8,7 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>Who calls, by the word of the kernel or of an authority; never by his own.</summary>
+/// <summary>The identity of an API caller, as verified by the kernel or by a certificate authority. An identity claimed by the caller is never used.</summary>
 internal abstract record Caller
 {
     private static readonly ConditionalWeakTable<X509Certificate2, Certificate> Certificates = [];
@@ -17,22 +17,22 @@ internal abstract record Caller
     {
     }
 
-    /// <summary>As logs and errors name him; safe for a terminal.</summary>
+    /// <summary>The caller's name in logs and errors. Safe to print on a terminal.</summary>
     public abstract string Identity { get; }
 
-    /// <summary>A process of this machine.</summary>
+    /// <summary>A local process that connected through the Unix socket.</summary>
     public sealed record Process(UnixPeer Peer, IReadOnlyList<uint> Groups) : Caller
     {
         public override string Identity => string.Create(CultureInfo.InvariantCulture, $"uid:{Peer.UserId} pid:{Peer.ProcessId}");
     }
 
-    /// <summary>The holder of a certificate that the configured authorities vouch for.</summary>
+    /// <summary>A client with a certificate issued by one of the configured certificate authorities.</summary>
     public sealed record Certificate(IReadOnlyList<string> Names) : Caller
     {
         public override string Identity => Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Text(Names[0], NameMax)}";
     }
 
-    /// <summary>Neither is known.</summary>
+    /// <summary>A caller with neither Unix peer credentials nor a client certificate.</summary>
     public sealed record Stranger : Caller
     {
         public override string Identity => "unknown";
@@ -40,7 +40,7 @@ internal abstract record Caller
 
     private const int NameMax = 200;
 
-    /// <summary>The caller of a call.</summary>
+    /// <summary>Identifies the caller of a gRPC call.</summary>
     public static Caller Of(ServerCallContext context)
     {
         if (context.GetUnixPeer() is { } peer) return new Process(peer, context.GetUnixGroups());

@@ -14,11 +14,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>Everything between a client and the services: the listeners, who may connect, who may call what, and the log of it.</summary>
-/// <remarks>Made before the server starts; its loop and <see cref="Apply"/> may run on any thread.</remarks>
+/// <summary>Sets up client access to the API: the listeners, authentication, authorization and the audit log.</summary>
+/// <remarks>Created before the server starts. The background loop and <see cref="Apply"/> may run on any thread.</remarks>
 internal sealed class ClientAccess : IAbility
 {
-    /// <summary>A certificate that ends within this time is warned about, each day.</summary>
+    /// <summary>A daily warning is logged for a certificate that expires within this period.</summary>
     public static readonly TimeSpan EndingWithin = TimeSpan.FromDays(14);
 
     private static readonly TimeSpan AuditPace = TimeSpan.FromSeconds(1);
@@ -46,20 +46,20 @@ internal sealed class ClientAccess : IAbility
         credentials.Refused += refused => AccessLog.CertificateNotReloaded(_logger, refused.Message);
     }
 
-    /// <summary>Who may call what.</summary>
+    /// <summary>Decides which caller may call which method.</summary>
     public AccessControl Control { get; }
 
-    /// <summary>Until the certificate of the TCP listener or one of its authorities ends, negative afterwards; null without that listener.</summary>
+    /// <summary>The time until the TCP listener's certificate or one of its CA certificates expires. Negative after expiry, and null without a TCP listener.</summary>
     public TimeSpan? CertificateLeft => _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
 
-    /// <summary>Reads roles and certificates, prepares the socket's directory.</summary>
-    /// <param name="configuration">Of the cluster.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="socket">Where local clients connect.</param>
-    /// <param name="logger">Takes the audit log, too.</param>
-    /// <param name="counters">Counts refusals and lost lines of the audit log.</param>
-    /// <param name="time">Paces the audit log and the looks at certificates, and tells when those end.</param>
-    /// <exception cref="StartException">78: a certificate cannot be used. 74: the socket's place cannot be used.</exception>
+    /// <summary>Loads the roles and certificates and prepares the socket directory.</summary>
+    /// <param name="configuration">The cluster configuration.</param>
+    /// <param name="self">The local node.</param>
+    /// <param name="socket">The path of the Unix socket for local clients.</param>
+    /// <param name="logger">The logger, which also receives the audit log.</param>
+    /// <param name="counters">Counts denied calls and dropped audit log lines.</param>
+    /// <param name="time">The clock for flushing the audit log, polling the certificate files and checking their expiry.</param>
+    /// <exception cref="StartException">Exit code 78: a certificate cannot be used. Exit code 74: the socket path cannot be used.</exception>
     public static ClientAccess Open(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
     {
         var access = Make(configuration, self, socket, logger, counters, time);
@@ -68,7 +68,7 @@ internal sealed class ClientAccess : IAbility
         return access;
     }
 
-    /// <summary>The server with its listeners; every call passes <see cref="Control"/> and is counted.</summary>
+    /// <summary>Returns the gRPC server's settings and listeners. Every call is authorized by <see cref="Control"/> and counted in the metrics.</summary>
     public GrpcServerSettings Settings(GrpcServerOptions options, CallMetrics calls, ILoggerFactory loggers) => new()
     {
         SocketPath = _socket,
@@ -79,8 +79,8 @@ internal sealed class ClientAccess : IAbility
         LoggerFactory = loggers,
     };
 
-    /// <summary>Opens the socket where sessions of this machine get their lanes, for whoever may connect to the other one; null where its name would be too long for one.</summary>
-    /// <exception cref="StartException">74: the socket's place cannot be used.</exception>
+    /// <summary>Opens the fast-path socket for local sessions, with the same permissions as the API socket. Returns null if its path would be too long for a Unix socket.</summary>
+    /// <exception cref="StartException">Exit code 74: the socket path cannot be used.</exception>
     public LaneDoor? OpenLanes(ClientSockets? sockets, int requestBytesMax)
     {
         if (sockets is null || Encoding.UTF8.GetByteCount(_lanes) > ConfigurationReader.SocketPathBytesMax) return null;
@@ -91,11 +91,11 @@ internal sealed class ClientAccess : IAbility
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{_lanes}: sessions cannot be served there: {unusable.Message} Name another socket with --socket PATH.");
+            throw new StartException(ExitCode.InputOutput, $"{_lanes}: cannot listen on the fast-path socket for local sessions: {unusable.Message} Choose another socket with --socket PATH.");
         }
     }
 
-    /// <summary>Says where clients of other machines are served; called once the server listens.</summary>
+    /// <summary>Logs the address for remote clients. Called once the server is listening.</summary>
     public void Started()
     {
         if (_tls is null || _credentials is null) return;
@@ -105,7 +105,7 @@ internal sealed class ClientAccess : IAbility
         WarnOfTheEnd();
     }
 
-    /// <summary>Takes the roles of a configuration that was read again, looks at the certificates, and opens or closes the socket accordingly.</summary>
+    /// <summary>Applies the roles of a reloaded configuration, updates the socket permissions to match, and reloads the certificates if they have changed.</summary>
     public void Apply(ApiConfiguration api)
     {
         var roles = ReadRoles(api);
@@ -116,7 +116,7 @@ internal sealed class ClientAccess : IAbility
         _tls?.Refresh();
     }
 
-    /// <summary>Takes the roles of the configuration file, which was read again; one with mistakes changes nothing.</summary>
+    /// <summary>Applies the roles of a reloaded configuration file. If the file has errors, logs them and changes nothing.</summary>
     public void Reload(ConfigurationResult file)
     {
         if (file.Configuration is { } read) Apply(read.Api);
@@ -125,7 +125,7 @@ internal sealed class ClientAccess : IAbility
 
     IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
-    /// <summary>Writes what the audit log held back, looks at the certificates, warns before they end. Ends with the token.</summary>
+    /// <summary>Periodically flushes the audit log, reloads changed certificates and warns before they expire. Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(AuditPace, _time);
@@ -143,7 +143,7 @@ internal sealed class ClientAccess : IAbility
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is stopping.
         }
         _audit.FlushAll();
     }

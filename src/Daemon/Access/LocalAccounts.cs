@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>Users and groups of this machine, as <c>/etc/passwd</c> and <c>/etc/group</c> name them.</summary>
-/// <remarks>Accounts of a directory service are not in those files: name them by number.</remarks>
+/// <summary>The local users and groups from <c>/etc/passwd</c> and <c>/etc/group</c>.</summary>
+/// <remarks>Accounts from a directory service are not in these files and must be configured by numeric id.</remarks>
 internal sealed class LocalAccounts
 {
     private readonly Dictionary<string, uint> _users = new(StringComparer.Ordinal);
@@ -22,19 +22,19 @@ internal sealed class LocalAccounts
         foreach (var (name, id) in group.Select(Entry).OfType<(string, uint)>()) _groups.TryAdd(name, id);
     }
 
-    /// <summary>Reads the files of this machine; one that cannot be read counts as empty.</summary>
+    /// <summary>Reads the local account files. An unreadable file is treated as empty.</summary>
     public static LocalAccounts Read() => new(Lines("/etc/passwd"), Lines("/etc/group"));
 
-    /// <summary>A user's number by name or number.</summary>
+    /// <summary>Resolves a user name or numeric id to a uid. Returns null for an unknown name.</summary>
     public uint? User(string text) => Number(text) ?? (_users.TryGetValue(text, out var id) ? id : null);
 
-    /// <summary>A group's number by name or number.</summary>
+    /// <summary>Resolves a group name or numeric id to a gid. Returns null for an unknown name.</summary>
     public uint? Group(string text) => Number(text) ?? (_groups.TryGetValue(text, out var id) ? id : null);
 
-    /// <summary>A user's name, or his number where he has none.</summary>
+    /// <summary>Returns the user name for a uid, or the uid as text if it has no name.</summary>
     public string NameOf(uint user) => _names.GetValueOrDefault(user) ?? user.ToString(CultureInfo.InvariantCulture);
 
-    // name:password:number:...
+    // The line format is name:password:id:...
     private static (string Name, uint Id)? Entry(string line)
     {
         var fields = line.Split(':');
@@ -51,7 +51,7 @@ internal sealed class LocalAccounts
         }
         catch (Exception missing) when (missing is IOException or UnauthorizedAccessException)
         {
-            return [];   // names then match nobody, which is reported for each grant
+            return [];   // no name resolves then, and a warning is logged for each affected grant
         }
     }
 }

@@ -3,16 +3,16 @@ using Membership.V1;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>What one method asks of its caller.</summary>
-/// <param name="Name">As on the wire, without the slash in front: <c>membership.v1.AdminService/Leave</c>.</param>
-/// <param name="Needed">The least role that may call it.</param>
-/// <param name="Mutates">It changes something: each call is audited.</param>
+/// <summary>The access requirements of one gRPC method.</summary>
+/// <param name="Name">The full method name without the leading slash, such as <c>membership.v1.AdminService/Leave</c>.</param>
+/// <param name="Needed">The lowest role that may call the method.</param>
+/// <param name="Mutates">True if the method changes state. Every call to such a method is audited.</param>
 internal sealed record MethodAccess(string Name, Role Needed, bool Mutates);
 
-/// <summary>Every method of every service and the role it needs, read from the descriptors of the proto files. What is not here may nobody call.</summary>
+/// <summary>Maps each gRPC method to the role that it requires, as declared in the proto descriptors. All calls to a method that is not in the table are denied.</summary>
 internal sealed class MethodTable
 {
-    /// <summary>Services of public contracts, whose proto files know no roles. Both only tell: who may read the status may read them.</summary>
+    /// <summary>The standard gRPC health and reflection services, whose proto files declare no roles. They are read-only, so the read role is sufficient.</summary>
     private static readonly (ServiceDescriptor Service, Role Needed)[] Standard =
     [
         (global::Grpc.Health.V1.Health.Descriptor, Role.Read),
@@ -28,7 +28,7 @@ internal sealed class MethodTable
         {
             var options = method.GetOptions();
             var needed = options?.GetExtension(AccessExtensions.Role) ?? Role.Unspecified;
-            if (needed != Role.Unspecified) Add(method, needed, options!.GetExtension(AccessExtensions.Mutates));   // an option was there, or the role were unspecified
+            if (needed != Role.Unspecified) Add(method, needed, options!.GetExtension(AccessExtensions.Mutates));   // options is not null, because it supplied the role
         }
         foreach (var (service, needed) in Standard)
         {
@@ -36,23 +36,23 @@ internal sealed class MethodTable
         }
     }
 
-    /// <summary>All methods, by name.</summary>
+    /// <summary>All methods, sorted by name.</summary>
     public IReadOnlyCollection<MethodAccess> All => _methods.Values;
 
-    /// <summary>The table of the services of <c>membership.v1</c>, health and reflection.</summary>
+    /// <summary>Builds the table for the <c>membership.v1</c> services and the health and reflection services.</summary>
     public static MethodTable Read() => new(Services());
 
-    /// <summary>The table of given services, for tests.</summary>
+    /// <summary>Builds a table for the given services. Used by tests.</summary>
     internal static MethodTable Of(IEnumerable<ServiceDescriptor> services) => new(services);
 
-    /// <summary>Every service that the proto files of this project declare.</summary>
+    /// <summary>Returns every service declared in this project's proto files.</summary>
     public static IReadOnlyList<ServiceDescriptor> Services() =>
     [
         .. new[] { AccessReflection.Descriptor, AdminReflection.Descriptor, FencingReflection.Descriptor, GroupReflection.Descriptor, HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, ProblemsReflection.Descriptor, QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor, WitnessReflection.Descriptor }
             .SelectMany(static file => file.Services).OrderBy(static service => service.FullName, StringComparer.Ordinal),
     ];
 
-    /// <summary>The method of a name as on the wire, with or without the slash in front; null when nobody may call it.</summary>
+    /// <summary>Looks up a method by its full name, with or without the leading slash. Returns null if the method is not in the table and must be denied.</summary>
     public MethodAccess? Find(string name) => _methods.GetValueOrDefault(name.TrimStart('/'));
 
     private void Add(MethodDescriptor method, Role needed, bool mutates)

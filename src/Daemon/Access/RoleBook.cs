@@ -3,17 +3,17 @@ using Membership.V1;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>A caller's role and the sentence that says which rule gave it.</summary>
+/// <summary>A caller's role, with a description of the rule that granted it.</summary>
 internal readonly record struct Decision(Role Role, string Because);
 
-/// <summary>Who has which role: root and the daemon's own user are admins, others have the highest role that an entry of <c>api.roles</c> grants them.</summary>
-/// <remarks>Immutable, a pure function of its inputs. There are no entries that take away: whoever no entry names has no role.</remarks>
+/// <summary>Assigns roles to callers. Root and the daemon's own user are admins. Any other caller gets the highest role that an entry of <c>api.roles</c> grants it.</summary>
+/// <remarks>Immutable and deterministic. There are no deny entries: a caller that no entry matches has no role.</remarks>
 internal sealed class RoleBook
 {
     private readonly uint _ownUser;
     private readonly List<(RoleGrant Grant, uint? Id)> _grants = [];
 
-    /// <param name="accounts">Turns names into numbers, once.</param>
+    /// <param name="accounts">Resolves user and group names to ids, once at construction.</param>
     public RoleBook(IEnumerable<RoleGrant> grants, LocalAccounts accounts, uint ownUser)
     {
         _ownUser = ownUser;
@@ -31,16 +31,16 @@ internal sealed class RoleBook
         }
     }
 
-    /// <summary>The users and groups it was made with.</summary>
+    /// <summary>The local accounts that were used to resolve the grants.</summary>
     public LocalAccounts Accounts { get; }
 
-    /// <summary>Grants whose user or group this machine does not have; they match nobody.</summary>
+    /// <summary>The grants whose user or group does not exist on this host. They match no caller.</summary>
     public List<RoleGrant> Unknown { get; } = [];
 
-    /// <summary>True when somebody other than root and the daemon's user may come over the Unix socket.</summary>
+    /// <summary>True if local users other than root and the daemon's user may use the Unix socket.</summary>
     public bool AdmitsOthers => _grants.Exists(each => each.Grant.Kind != Grantee.Certificate);
 
-    /// <summary>The role of a caller.</summary>
+    /// <summary>Returns the role of a caller and the rule that grants it.</summary>
     public Decision Decide(Caller caller)
     {
         if (caller is Caller.Process { Peer.UserId: var user })
@@ -50,9 +50,9 @@ internal sealed class RoleBook
         }
         foreach (var (grant, id) in _grants)
         {
-            if (Matches(grant, id, caller)) return new Decision(grant.Role, $"{grant.Path} names {grant.Text}");
+            if (Matches(grant, id, caller)) return new Decision(grant.Role, $"{grant.Path} lists {grant.Text}");
         }
-        return new Decision(Role.Unspecified, "no entry of api.roles names this caller");
+        return new Decision(Role.Unspecified, "no entry in api.roles matches this caller");
     }
 
     private static bool Matches(RoleGrant grant, uint? id, Caller caller) => (grant.Kind, caller) switch
@@ -64,6 +64,6 @@ internal sealed class RoleBook
         _ => false,
     };
 
-    // DNS names and the scheme and host of URIs know no case; an authority that tells two holders apart by case alone is not provided for.
+    // DNS names and the scheme and host of a URI are case-insensitive. A CA that issues names differing only in case to different holders is not supported.
     private static bool IsSame(string name, string granted) => name.Equals(granted, StringComparison.OrdinalIgnoreCase);
 }

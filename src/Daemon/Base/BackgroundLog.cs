@@ -8,9 +8,9 @@ namespace Membership.Daemon.Base;
 /// <summary>Logs the failures of background tasks of the daemon or the witness, and stops the process after a fatal one.</summary>
 internal static partial class BackgroundLog
 {
-    /// <summary>Handles all failures until the result is disposed.</summary>
-    /// <param name="logger">Gets one line for each failure.</param>
-    /// <param name="stop">Gets the exception of a fatal failure; whoever awaits it ends the process with exit code 70.</param>
+    /// <summary>Handles all background task failures until the returned object is disposed.</summary>
+    /// <param name="logger">Receives one log line for each failure.</param>
+    /// <param name="stop">Receives the exception of a fatal failure. The code that awaits it ends the process with exit code 70.</param>
     /// <param name="isShutdown">True for exceptions that only mean that the process is already stopping.</param>
     public static IDisposable Watch(ILogger logger, TaskCompletionSource<string> stop, Func<Exception, bool> isShutdown) =>
         BackgroundTasks.Watch(failure =>
@@ -26,7 +26,7 @@ internal static partial class BackgroundLog
             if (failure.IsFatal) stop.TrySetException(exception);
         });
 
-    /// <summary>Completes with the loop and never throws. The first loop that fails ends the process; later failures are logged.</summary>
+    /// <summary>Awaits a background loop without ever throwing. The first loop that fails stops the process; later failures are only logged.</summary>
     public static async Task SuperviseAsync(Task loop, TaskCompletionSource<string> stop)
     {
         try
@@ -35,11 +35,11 @@ internal static partial class BackgroundLog
         }
         catch (Exception failure)
         {
-            if (!stop.TrySetException(failure)) loop.LogOnFailure("a loop of the stopping daemon");
+            if (!stop.TrySetException(failure)) loop.LogOnFailure("a background loop during shutdown");
         }
     }
 
-    /// <summary>A read or write that was abandoned ends like this when its call or connection does.</summary>
+    /// <summary>Returns true for the exceptions that an abandoned read or write throws when its call or connection closes.</summary>
     private static bool IsEndOfCall(Exception exception) => exception is RpcException or IOException or SocketException;
 
     [LoggerMessage(EventId = 6920, Level = LogLevel.Error, Message =

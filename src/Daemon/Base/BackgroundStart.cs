@@ -3,26 +3,26 @@ using System.Diagnostics;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>Starts a program on a thread of its own: whoever starts one stands still until it is loaded, and the disk that it is on may never answer.</summary>
+/// <summary>Starts a child process on a dedicated thread. Starting a process blocks until its executable is loaded, which may take forever on a hung disk.</summary>
 internal sealed class BackgroundStart
 {
-    /// <summary>Programs whose start still hangs. Another start would only wait beside it, so that threads pile up.</summary>
+    /// <summary>The executables whose start is still blocked. They are not started again, because each attempt would block one more thread.</summary>
     private static readonly ConcurrentDictionary<string, BackgroundStart> Hanging = new(StringComparer.Ordinal);
 
     private readonly TaskCompletionSource<Process> _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Process _process;
     private readonly string _file;
-    private int _isTaken;   // by whoever comes first: the start that has ended, or the one who has given it up
+    private int _isTaken;   // set by whichever comes first: the finished start or the caller's cancellation
 
     private readonly Func<Process, bool> _start;
 
     private BackgroundStart(ProcessStartInfo program, Func<Process, bool> start) => (_process, _file, _start) = (new Process { StartInfo = program }, program.FileName, start);
 
-    /// <summary>The running program; null when it was given up before it ran. Should it start later after all it is killed.</summary>
-    /// <param name="program">What to start.</param>
-    /// <param name="begin">Starts it, and may hang.</param>
-    /// <param name="cancellationToken">Gives it up.</param>
-    /// <exception cref="System.ComponentModel.Win32Exception">There is no such program, or it may not be run.</exception>
+    /// <summary>Starts the process and returns it. Returns null if the start was cancelled, or if an earlier start of the same executable still hangs. A process that starts after cancellation is killed.</summary>
+    /// <param name="program">The executable and its arguments.</param>
+    /// <param name="begin">Starts the process. May block indefinitely.</param>
+    /// <param name="cancellationToken">Abandons the start.</param>
+    /// <exception cref="System.ComponentModel.Win32Exception">The executable was not found, or permission to run it was denied.</exception>
     public static async Task<Process?> RunAsync(ProcessStartInfo program, Func<Process, bool> begin, CancellationToken cancellationToken)
     {
         if (Hanging.ContainsKey(program.FileName)) return null;
@@ -36,12 +36,12 @@ internal sealed class BackgroundStart
         {
             Hanging[program.FileName] = start;
             if (Interlocked.Exchange(ref start._isTaken, 1) == 0) return null;
-            Hanging.TryRemove(program.FileName, out _);   // it began at the same moment
+            Hanging.TryRemove(program.FileName, out _);   // the start finished concurrently with the cancellation
             return await start._begun.Task;
         }
     }
 
-    /// <summary>Ends a program with its children; one that has ended is well too.</summary>
+    /// <summary>Kills a process and its children. Does nothing if the process has already exited.</summary>
     public static void Kill(Process process)
     {
         try
@@ -50,7 +50,7 @@ internal sealed class BackgroundStart
         }
         catch (InvalidOperationException)
         {
-            // It ended by itself a moment ago.
+            // The process has just exited by itself.
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class BackgroundStart
         }
         catch (Exception error)
         {
-            return error;   // for whoever waits
+            return error;   // rethrown to the awaiting caller
         }
     }
 }

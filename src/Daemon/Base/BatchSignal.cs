@@ -1,21 +1,21 @@
 namespace Membership.Daemon.Base;
 
-/// <summary>Wakes every waiting task once something was published. Raising it costs a fence while nobody waits.</summary>
+/// <summary>Wakes all waiting tasks after new data has been published. With no waiters, raising the signal costs only a memory barrier.</summary>
 /// <remarks>
-/// A waiter arms the signal first, then looks at what it waits for, then waits: what is published after the look finds the signal armed.
-/// Continuations run on the thread pool, never on the raising thread, unless that chooses <see cref="RaiseHere"/>.
+/// To avoid a lost wakeup, a waiter first arms the signal, then checks its condition, then waits. Anything published after the check finds the signal armed.
+/// Continuations run on the thread pool. They run on the raising thread only if that thread calls <see cref="RaiseHere"/>.
 /// </remarks>
 internal sealed class BatchSignal
 {
     private TaskCompletionSource? _armed;
 
-    /// <summary>Tells whether whoever waits has so little to do now that the ring thread may do it; null: never.</summary>
+    /// <summary>Returns true if the waiter currently has so little work that the ring thread may run it inline. Null means never.</summary>
     public Func<bool>? IsLight { get; set; }
 
-    /// <summary>It waits in <c>TurnWakes</c>.</summary>
+    /// <summary>True while this signal is queued to be raised at the end of the ring thread's current iteration.</summary>
     public bool IsListed { get; set; }
 
-    /// <summary>A task that ends at the next <see cref="Raise"/>.</summary>
+    /// <summary>Returns a task that completes at the next <see cref="Raise"/>.</summary>
     public Task Arm()
     {
         var armed = Volatile.Read(ref _armed);
@@ -24,7 +24,7 @@ internal sealed class BatchSignal
         return (Interlocked.CompareExchange(ref _armed, mine, null) ?? mine).Task;
     }
 
-    /// <summary>Wakes whoever armed it. What was written before this call is seen by them.</summary>
+    /// <summary>Wakes the waiters on the thread pool. They see all writes made before this call.</summary>
     public void Raise()
     {
         if (TakeArmed() is not { } armed) return;
@@ -32,7 +32,7 @@ internal sealed class BatchSignal
         else ThreadPool.UnsafeQueueUserWorkItem(static armed => armed.TrySetResult(), armed, preferLocal: false);
     }
 
-    /// <summary>The same, and they go on on this thread where <see cref="IsLight"/> was there when they began to wait.</summary>
+    /// <summary>Wakes the waiters, and runs their continuations on the calling thread if <see cref="IsLight"/> was set when they armed the signal.</summary>
     public void RaiseHere() => TakeArmed()?.TrySetResult();
 
     private TaskCompletionSource? TakeArmed()

@@ -3,16 +3,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>How log lines are written.</summary>
+/// <summary>The output format of the log.</summary>
 internal enum LogFormat
 {
-    /// <summary>Time, level, message.</summary>
+    /// <summary>Plain text with time, level and message.</summary>
     Text,
 
-    /// <summary>One JSON object a line.</summary>
+    /// <summary>One JSON object per line.</summary>
     Json,
 
-    /// <summary>Priority prefix, no time: the journal adds its own.</summary>
+    /// <summary>A syslog priority prefix and no timestamp, because the journal adds its own.</summary>
     Systemd,
 }
 
@@ -26,57 +26,57 @@ internal sealed record CommandLine
     public const string DefaultWitnessConfig = "/etc/membership/witness.yaml";
     public const string DefaultWitnessStateDirectory = "/var/lib/membership-witness";
 
-    /// <summary>What --help prints.</summary>
+    /// <summary>The text that --help prints.</summary>
     public const string Help = $"""
         usage: membershipd --config FILE --node NAME [options]
                membershipd --check-config [FILE] [--node NAME] [--effective] [--json]
                membershipd --witness [--config FILE] [--state-dir DIR] [--check-config [FILE]]
                membershipd --replay FILE
 
-          --config FILE            configuration, identical on all nodes (default {DefaultConfig})
-          --node NAME              which node of the configuration this is (default: by host name, else by address)
-          --state-dir DIR          this node's memory across restarts (default {DefaultStateDirectory})
-          --keeper-dir DIR         where the keeper of this machine serves (default: {DefaultKeeperDirectory}
-                                   below a service manager, else keeper/ in the state directory)
-          --socket PATH            Unix socket for clients (default {DefaultSocket}, or api.socket of the configuration)
-          --page HOST:PORT         address of the HTTP page: /metrics, /livez, /readyz, /healthz (default: api.page of the configuration, else none)
-          --log-format FORMAT      text, json or systemd (default: systemd below a service manager, else text)
+          --config FILE            configuration file, identical on all nodes (default {DefaultConfig})
+          --node NAME              name of this node in the configuration (default: detected by host name, then by address)
+          --state-dir DIR          directory for this node's persistent state (default {DefaultStateDirectory})
+          --keeper-dir DIR         directory of the keeper, the privileged resource executor (default: {DefaultKeeperDirectory}
+                                   under systemd, otherwise keeper/ in the state directory)
+          --socket PATH            Unix socket for clients (default {DefaultSocket}, or api.socket in the configuration)
+          --page HOST:PORT         HTTP address for /metrics, /livez, /readyz, /healthz (default: api.page in the configuration, otherwise off)
+          --log-format FORMAT      text, json or systemd (default: systemd when run by systemd, otherwise text)
           --log-level LEVEL        error, warning, information, debug or trace (default information)
-          --accept-new-identity    start as a new node although the state directory belongs to another one
-          --allow-fault-injection  open the test transport: clients may drop datagrams and freeze this daemon
-          --witness                be the witness of clusters on a third site, not a node; its files are
+          --accept-new-identity    start as a new node even if the state directory belongs to another node
+          --allow-fault-injection  for tests only: allow clients to drop UDP packets and freeze this daemon
+          --witness                run as a quorum witness on a third site instead of as a node; uses
                                    {DefaultWitnessConfig} and {DefaultWitnessStateDirectory}
-          --check-config [FILE]    check the configuration and end: 0 = good, 78 = mistakes, all of them printed
-          --effective              with --check-config: print every value that applies, derived ones too
+          --check-config [FILE]    validate the configuration, print all errors and exit: 0 = valid, 78 = invalid
+          --effective              with --check-config: print all effective values, including derived ones
           --json                   with --check-config: print JSON
-          --replay FILE            run decisions that mbr record wrote through this version and end: 0 = it decides
-                                   the same, 1 = it does not, and the first difference is printed
-          --version                print the version and end
-          --help                   print this and end
+          --replay FILE            replay a file from mbr record with this version and exit: 0 = same decisions,
+                                   1 = different decisions (the first difference is printed)
+          --version                print the version and exit
+          --help                   print this help and exit
 
-        exit codes: 0 left cleanly, 64 usage, 65 bad state directory, 70 internal, 74 input or output, 78 configuration
+        exit codes: 0 clean shutdown, 64 usage, 65 bad state directory, 70 internal error, 74 I/O error, 78 configuration error
 
         """;
 
     public string ConfigFile { get; private init; } = DefaultConfig;
 
-    /// <summary>Null: the one that this machine is, by its host name or else its addresses.</summary>
+    /// <summary>The name of the local node. If null, the node is detected by host name, then by IP address.</summary>
     public string? Node { get; private init; }
 
     public string StateDirectory { get; private init; } = DefaultStateDirectory;
 
-    /// <summary>Null: by how the daemon was started.</summary>
+    /// <summary>The keeper's directory. If null, the default depends on whether the daemon runs under systemd.</summary>
     public string? KeeperDirectory { get; private init; }
 
-    /// <summary>Null: what the configuration says, or the default.</summary>
+    /// <summary>The path of the API socket. If null, api.socket from the configuration or the default path is used.</summary>
     public string? Socket { get; private init; }
 
-    /// <summary>Null: what the configuration says.</summary>
+    /// <summary>The address of the HTTP endpoint. If null, api.page from the configuration is used.</summary>
     public IPEndPoint? Page { get; private init; }
 
     public bool AllowFaultInjection { get; private init; }
 
-    /// <summary>Null: by what standard error is.</summary>
+    /// <summary>The log format. If null, the format depends on whether standard error is connected to the journal.</summary>
     public LogFormat? LogFormat { get; private init; }
 
     public LogLevel LogLevel { get; private init; } = LogLevel.Information;
@@ -89,14 +89,14 @@ internal sealed record CommandLine
 
     public bool CheckConfig { get; private init; }
 
-    /// <summary>Run as a witness: another configuration, another service, no node.</summary>
+    /// <summary>True to run as a witness instead of a node. A witness has its own configuration file and gRPC service.</summary>
     public bool Witness { get; private init; }
 
     public bool Effective { get; private init; }
 
     public bool Json { get; private init; }
 
-    /// <summary>Decisions to be made again; null: none.</summary>
+    /// <summary>The file of recorded decisions to replay, or null for a normal run.</summary>
     public string? Replay { get; private init; }
 
     private static readonly string[] Options =
@@ -105,11 +105,11 @@ internal sealed record CommandLine
         "--version", "--help", "--check-config", "--effective", "--json", "--witness", "--replay",
     ];
 
-    /// <summary>What a witness has no use for.</summary>
+    /// <summary>The options that cannot be combined with --witness.</summary>
     private static readonly string[] OfNodes = ["--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json", "--replay"];
 
-    /// <summary>Reads the arguments; <c>--option VALUE</c> and <c>--option=VALUE</c> mean the same.</summary>
-    /// <exception cref="StartException">Exit code 64: names the argument and what would be right.</exception>
+    /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
+    /// <exception cref="StartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         var line = new CommandLine();
@@ -119,7 +119,7 @@ internal sealed record CommandLine
             var equals = arguments[i].StartsWith("--", StringComparison.Ordinal) ? arguments[i].IndexOf('=') : -1;
             var name = equals < 0 ? arguments[i] : arguments[i][..equals];
             var attached = equals < 0 ? null : arguments[i][(equals + 1)..];
-            if (!seen.Add(name)) throw Usage($"{Printable.Value(name)} is there twice");
+            if (!seen.Add(name)) throw Usage($"{Printable.Value(name)} is specified twice");
             string Value()
             {
                 var value = attached ?? (i + 1 < arguments.Count ? arguments[++i] : null);
@@ -153,13 +153,13 @@ internal sealed record CommandLine
                 default: throw Unknown(name);
             }
         }
-        if (!line.CheckConfig && (line.Effective || line.Json)) throw Usage($"{(line.Effective ? "--effective" : "--json")} is for --check-config only");
+        if (!line.CheckConfig && (line.Effective || line.Json)) throw Usage($"{(line.Effective ? "--effective" : "--json")} requires --check-config");
         return line.Witness ? OfWitness(line, seen) : line;
     }
 
     private static CommandLine OfWitness(CommandLine line, HashSet<string> seen)
     {
-        if (OfNodes.FirstOrDefault(seen.Contains) is { } wrong) throw Usage($"{wrong} is for a node, not for --witness");
+        if (OfNodes.FirstOrDefault(seen.Contains) is { } wrong) throw Usage($"{wrong} cannot be used with --witness");
         if (!seen.Contains("--state-dir")) line = line with { StateDirectory = DefaultWitnessStateDirectory };
         return line.ConfigFile == DefaultConfig && !seen.Contains("--config") ? line with { ConfigFile = DefaultWitnessConfig } : line;
     }
@@ -168,14 +168,14 @@ internal sealed record CommandLine
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
 
     private static IPEndPoint ParsePage(string text) =>
-        Units.TryEndPoint(text, out var at) && at.Port != 0 ? at : throw Usage($"--page {Printable.Value(text)} is not an address and port like 127.0.0.1:7800");
+        Units.TryEndPoint(text, out var at) && at.Port != 0 ? at : throw Usage($"--page {Printable.Value(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
     private static LogFormat ParseFormat(string text) => text switch
     {
         "text" => Base.LogFormat.Text,
         "json" => Base.LogFormat.Json,
         "systemd" => Base.LogFormat.Systemd,
-        _ => throw Usage($"--log-format {Printable.Value(text)} is not text, json or systemd"),
+        _ => throw Usage($"--log-format {Printable.Value(text)} is invalid; expected text, json or systemd"),
     };
 
     private static LogLevel ParseLevel(string text) => text switch
@@ -185,13 +185,13 @@ internal sealed record CommandLine
         "information" or "info" => LogLevel.Information,
         "debug" => LogLevel.Debug,
         "trace" => LogLevel.Trace,
-        _ => throw Usage($"--log-level {Printable.Value(text)} is not error, warning, information, debug or trace"),
+        _ => throw Usage($"--log-level {Printable.Value(text)} is invalid; expected error, warning, information, debug or trace"),
     };
 
     private static StartException Unknown(string name)
     {
         var nearest = NearestKey.Of(name, Options);
-        return Usage($"{Printable.Value(name)} is not an option{(nearest is null ? "" : $"; did you mean {nearest}?")}");
+        return Usage($"unknown option {Printable.Value(name)}{(nearest is null ? "" : $"; did you mean {nearest}?")}");
     }
 
     private static StartException Usage(string text) => new(ExitCode.Usage, $"membershipd: {text}. See membershipd --help.");

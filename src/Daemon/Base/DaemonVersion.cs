@@ -2,13 +2,13 @@ using System.Reflection;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>What this build is called, and which one it is.</summary>
+/// <summary>The product name and version of this build.</summary>
 internal static class DaemonVersion
 {
-    /// <summary>Of the meter and of the source of spans.</summary>
+    /// <summary>The name of the OpenTelemetry meter and activity source.</summary>
     public const string Product = "Membership";
 
-    /// <summary>As in 0.1.0.</summary>
+    /// <summary>The version number, such as 0.1.0.</summary>
     public static string Text { get; } =
         typeof(DaemonVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "unknown";
 }

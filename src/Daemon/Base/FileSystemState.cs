@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>What statvfs says of a file system, as the C libraries of 64-bit Linux lay it out.</summary>
+/// <summary>The result of statvfs(3), in the layout used by the C libraries of 64-bit Linux.</summary>
 [StructLayout(LayoutKind.Sequential, Size = 112)]
 internal readonly struct FileSystemState
 {
@@ -10,15 +10,15 @@ internal readonly struct FileSystemState
 
     private readonly ulong _preferredBytes;
 
-    /// <summary>Of one block, in which room is counted.</summary>
+    /// <summary>The size in bytes of the blocks in which capacity is counted (f_frsize).</summary>
     public readonly ulong BlockBytes;
 
     private readonly ulong _blocks;
-    private readonly ulong _blocksFree;   // with those that are root's
+    private readonly ulong _blocksFree;   // includes the blocks reserved for root
 
     public readonly ulong BlocksLeft;
 
-    /// <summary>How many it has room for; 0: it does not count them.</summary>
+    /// <summary>The total number of inodes, or 0 if the file system does not count them.</summary>
     public readonly ulong Files;
 
     private readonly ulong _filesFree;

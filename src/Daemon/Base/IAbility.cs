@@ -2,24 +2,24 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>The face that an ability shows the daemon: what it serves, what it runs, and how it ends. The daemon is a list of them, in the order of <see cref="GiveBackAsync"/>.</summary>
+/// <summary>A module of the daemon, with its gRPC services, background loops and shutdown steps. The daemon lists its modules in the order in which it calls <see cref="GiveBackAsync"/>.</summary>
 internal interface IAbility
 {
-    /// <summary>Adds its services to those that clients reach.</summary>
+    /// <summary>Registers the module's gRPC services.</summary>
     void Serve(IEndpointRouteBuilder services)
     {
     }
 
-    /// <summary>Starts what it runs until it is cancelled or the ring thread has ended. The first of all these tasks that fails ends the daemon.</summary>
+    /// <summary>Starts the module's background loops, which run until cancelled or until the ring thread ends. The first loop that fails stops the daemon.</summary>
     IEnumerable<Task> Start(CancellationToken cancellationToken) => [];
 
-    /// <summary>Somebody wants the daemon to stop, and the node is still in the ring: what this machine has goes to another one, or is kept for the next daemon.</summary>
-    /// <param name="isSignal">SIGTERM: it may be one of a restart. Else somebody wants the node to leave.</param>
+    /// <summary>Hands what this node holds over to another node, or preserves it for the restarted daemon. Called at shutdown, while the node is still in the ring.</summary>
+    /// <param name="isSignal">True for SIGTERM, which may be part of a restart. False if the node was asked to leave the cluster.</param>
     Task GiveBackAsync(bool isSignal) => Task.CompletedTask;
 
-    /// <summary>The node has left the ring: its long calls end when their clients have read the last word.</summary>
+    /// <summary>Completes when the module's streaming calls have ended and their clients have read the final message. Called after the node has left the ring.</summary>
     Task EndCallsAsync() => Task.CompletedTask;
 
-    /// <summary>Calls that <see cref="EndCallsAsync"/> still waits for.</summary>
+    /// <summary>The number of calls that <see cref="EndCallsAsync"/> is still waiting for.</summary>
     int CallsLeft => 0;
 }

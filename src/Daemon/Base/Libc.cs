@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>The system calls the ring thread needs that the base library does not offer: batches, ancillary data, exact waits.</summary>
-/// <remarks>Structures and numbers are those of 64-bit Linux (x86-64 and arm64 agree on all of them). Nothing here allocates.</remarks>
+/// <summary>The system calls that the ring thread needs and .NET does not offer: batched socket I/O, ancillary data and high-resolution waits.</summary>
+/// <remarks>The structures and constants are those of 64-bit Linux, and are identical on x86-64 and arm64. The calls do not allocate.</remarks>
 internal static unsafe partial class Libc
 {
     public const int AfInet = 2;
@@ -75,10 +75,10 @@ internal static unsafe partial class Libc
     public const int Ehostunreach = 113;
     public const int Einprogress = 115;
 
-    /// <summary>Bytes of a <c>sockaddr_in6</c>, the longest address used.</summary>
+    /// <summary>The size in bytes of <c>sockaddr_in6</c>, the largest socket address used.</summary>
     public const int AddressBytes = 28;
 
-    /// <summary>Bytes before the data of a control message.</summary>
+    /// <summary>The size in bytes of the header that precedes the data of a control message.</summary>
     public const int ControlHeaderBytes = 16;
 
     private const int PrSetTimerSlack = 29;
@@ -136,19 +136,19 @@ internal static unsafe partial class Libc
         public long Nanoseconds;
     }
 
-    /// <summary>The errno of the last call of this thread.</summary>
+    /// <summary>The errno of the last system call on the current thread.</summary>
     public static int Errno => Marshal.GetLastPInvokeError();
 
-    /// <summary>Name and number of an errno, for messages.</summary>
+    /// <summary>Formats an errno as its description and number, for use in messages.</summary>
     public static string Describe(int errno) => $"{Message(errno)} (errno {errno})";
 
-    /// <summary>The same without the number.</summary>
+    /// <summary>Returns the description of an errno without its number.</summary>
     public static string Message(int errno) => Marshal.GetPInvokeErrorMessage(errno);
 
-    /// <summary>Sets an integer option; false leaves the reason in <see cref="Errno"/>.</summary>
+    /// <summary>Sets an integer socket option. On failure, returns false and leaves the cause in <see cref="Errno"/>.</summary>
     public static bool TrySet(int descriptor, int level, int option, int value) => SetOption(descriptor, level, option, &value, sizeof(int)) == 0;
 
-    /// <summary>Reads an integer option; 0 when it cannot be read.</summary>
+    /// <summary>Reads an integer socket option. Returns 0 on failure.</summary>
     public static int Get(int descriptor, int level, int option)
     {
         var value = 0;
@@ -156,18 +156,18 @@ internal static unsafe partial class Libc
         return GetOption(descriptor, level, option, &value, &length) == 0 ? value : 0;
     }
 
-    /// <summary>Lets waits of the calling thread end within microseconds of their time (the default slack is 50 us).</summary>
+    /// <summary>Minimizes the calling thread's timer slack (50 us by default), so that its waits end within microseconds of their deadline.</summary>
     public static void UseExactTimers() => _ = Prctl(PrSetTimerSlack, 1, 0, 0, 0);
 
-    /// <summary>Sets the nice value of the calling thread alone (Linux keeps one per thread); false leaves the reason in <see cref="Errno"/>.</summary>
-    /// <remarks>Threads begun by this one (a pool may need one while this thread completes a task) begin at 0 again.</remarks>
+    /// <summary>Sets the nice value of the calling thread only (Linux keeps one per thread). On failure, returns false and leaves the cause in <see cref="Errno"/>.</summary>
+    /// <remarks>Threads created by this thread start at nice 0. This matters because completing a task here may create a thread pool thread.</remarks>
     public static bool TrySetNice(int nice)
     {
-        var priority = 0;   // the one value of the ordinary policy
+        var priority = 0;   // the only valid priority for SCHED_OTHER
         return SetScheduler((int)CallingThread, SchedOther | SchedResetOnFork, &priority) == 0 && SetPriority(PrioProcess, CallingThread, nice) == 0;
     }
 
-    /// <summary>Processor time that the calling thread has used.</summary>
+    /// <summary>Returns the CPU time that the calling thread has used.</summary>
     public static TimeSpan ThreadProcessorTime()
     {
         TimeSpec used;
@@ -175,7 +175,7 @@ internal static unsafe partial class Libc
         return TimeSpan.FromSeconds(used.Seconds) + TimeSpan.FromMicroseconds(used.Nanoseconds / 1e3);
     }
 
-    /// <summary>The nice value of the calling thread.</summary>
+    /// <summary>Returns the nice value of the calling thread.</summary>
     public static int GetNice() => GetPriority(PrioProcess, CallingThread);
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]

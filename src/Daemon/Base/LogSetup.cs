@@ -4,13 +4,13 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>The console formatters of the platform, on standard error: standard output stays free.</summary>
+/// <summary>Configures logging with the .NET console formatters. All log output goes to standard error, so that standard output stays free.</summary>
 internal static class LogSetup
 {
-    /// <summary>Lines waiting for a slow terminal; more are dropped, because the daemon must not wait for its log.</summary>
+    /// <summary>The maximum number of log lines queued for a slow terminal. Further lines are dropped, because the daemon must never block on its log.</summary>
     private const int QueuedLinesMax = 4096;
 
-    /// <summary>Loggers of one format and level.</summary>
+    /// <summary>Creates a logger factory with the given format and minimum level.</summary>
     public static ILoggerFactory Create(LogFormat format, LogLevel level) => LoggerFactory.Create(logging =>
     {
         Filter(logging, level);
@@ -44,21 +44,21 @@ internal static class LogSetup
         });
     });
 
-    /// <summary>Leaves out what the platform says about ordinary work, unless somebody looks for a fault in it.</summary>
+    /// <summary>Suppresses routine messages from ASP.NET Core and gRPC, unless the log level is debug or trace.</summary>
     public static void Filter(ILoggingBuilder logging, LogLevel level)
     {
         var isSearching = level < LogLevel.Information;
         logging.SetMinimumLevel(level);
         logging.AddFilter("Microsoft", isSearching ? level : LogLevel.Warning);
-        // Its errors are clients that send garbage or go away in the middle of a request; what a service does wrong is in our own words (event 6900).
+        // gRPC logs an error whenever a client sends garbage or disconnects mid-request. Real service failures are logged separately as event 6900.
         logging.AddFilter("Grpc", isSearching ? level : LogLevel.Critical);
     }
 
-    /// <summary>systemd where a service manager takes the log, else text.</summary>
+    /// <summary>The default log format: systemd if standard error is connected to the journal, otherwise text.</summary>
     public static LogFormat Default => IsJournal(Environment.GetEnvironmentVariable("JOURNAL_STREAM"), new FileInfo("/proc/self/fd/2").LinkTarget) ? LogFormat.Systemd : LogFormat.Text;
 
-    /// <summary>systemd.exec(5): the variable alone is not enough, for whatever a service starts inherits it, with its output elsewhere.</summary>
-    /// <param name="variable">Device and inode, parted by a colon.</param>
-    /// <param name="output">What the kernel calls the stream: <c>socket:[INODE]</c>.</param>
+    /// <summary>Checks whether standard error is the journal, as described in systemd.exec(5). JOURNAL_STREAM alone is not proof, because child processes inherit it even if their output is redirected.</summary>
+    /// <param name="variable">The value of JOURNAL_STREAM: device and inode, separated by a colon.</param>
+    /// <param name="output">The kernel's name for the stream, such as <c>socket:[INODE]</c>.</param>
     internal static bool IsJournal(string? variable, string? output) => variable?.Split(':') is [_, var inode] && output == $"socket:[{inode}]";
 }

@@ -3,13 +3,13 @@ using Membership.Links;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>The ring's one clock: CLOCK_MONOTONIC of this machine, counted from the start of the host.</summary>
+/// <summary>The only clock that the ring uses: CLOCK_MONOTONIC, measured from the creation of the ring host.</summary>
 /// <remarks><see cref="Stopwatch.GetTimestamp"/> is CLOCK_MONOTONIC in nanoseconds on Linux; the constructor checks the unit.</remarks>
 internal sealed class MonotonicClock
 {
     private readonly long _origin;
 
-    /// <summary>Starts at zero now.</summary>
+    /// <summary>Creates a clock that starts at zero.</summary>
     /// <exception cref="PlatformNotSupportedException">The runtime's timestamps are not nanoseconds.</exception>
     public MonotonicClock()
     {
@@ -17,9 +17,9 @@ internal sealed class MonotonicClock
         _origin = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>The present instant; any thread.</summary>
+    /// <summary>The current instant. May be read on any thread.</summary>
     public Instant Now => new(Stopwatch.GetTimestamp() - _origin);
 
-    /// <summary>CLOCK_MONOTONIC nanoseconds of the machine at an instant: <c>t_ns</c> of event streams, comparable between daemons of one machine.</summary>
+    /// <summary>Converts an instant to CLOCK_MONOTONIC nanoseconds. Event streams report this value as <c>t_ns</c>; it is comparable between daemons on the same host.</summary>
     public long Absolute(Instant instant) => instant.Nanoseconds + _origin;
 }

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>The file calls whose exact errno, flags and durability matter and which the base library hides: relative opens that follow no link, fsync of directories, flock.</summary>
+/// <summary>File system calls for cases where .NET hides the exact errno, flags or durability: directory-relative opens that do not follow symbolic links, fsync of directories, and flock.</summary>
 internal static unsafe partial class Posix
 {
     public const int ReadOnly = 0;
@@ -21,22 +21,22 @@ internal static unsafe partial class Posix
     public const int LockNonblocking = 4;
     public const int Unlock = 8;
 
-    /// <summary>Read and write for the owner alone.</summary>
+    /// <summary>File mode 0600: only the owner may read and write.</summary>
     public const uint OwnerFile = 0b110_000_000;
 
-    /// <summary>Everything for the owner alone.</summary>
+    /// <summary>Directory mode 0700: only the owner has access.</summary>
     public const uint OwnerDirectory = 0b111_000_000;
 
-    // These two differ between the architectures of Linux.
+    // The values of O_DIRECTORY and O_NOFOLLOW depend on the CPU architecture.
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture is Architecture.Arm64;
 
-    /// <summary>Fail unless it is a directory.</summary>
+    /// <summary>O_DIRECTORY: the open fails unless the path is a directory.</summary>
     public static int Directory => IsArm ? 0x4000 : 0x10000;
 
-    /// <summary>Fail when the last part of the path is a symbolic link.</summary>
+    /// <summary>O_NOFOLLOW: the open fails if the last path component is a symbolic link.</summary>
     public static int NoFollow => IsArm ? 0x8000 : 0x20000;
 
-    /// <summary>Writes all bytes; false leaves the reason in <see cref="Libc.Errno"/>.</summary>
+    /// <summary>Writes all bytes. On failure, returns false and leaves the cause in <see cref="Libc.Errno"/>.</summary>
     public static bool TryWrite(int descriptor, ReadOnlySpan<byte> bytes)
     {
         fixed (byte* start = bytes)
@@ -52,7 +52,7 @@ internal static unsafe partial class Posix
         return true;
     }
 
-    /// <summary>Reads up to the length of <paramref name="bytes"/>; negative leaves the reason in <see cref="Libc.Errno"/>.</summary>
+    /// <summary>Reads until <paramref name="bytes"/> is full or the file ends, and returns the byte count. On failure, returns -1 and leaves the cause in <see cref="Libc.Errno"/>.</summary>
     public static int Read(int descriptor, Span<byte> bytes)
     {
         var done = 0;
@@ -70,7 +70,7 @@ internal static unsafe partial class Posix
         return done;
     }
 
-    /// <summary>Reads what a small file holds as text; empty when it cannot be read.</summary>
+    /// <summary>Reads up to 64 bytes of a file as text. Returns an empty string on failure.</summary>
     public static string ReadText(int descriptor)
     {
         Span<byte> bytes = stackalloc byte[64];

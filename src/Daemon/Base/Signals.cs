@@ -2,20 +2,20 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Base;
 
-/// <summary>Signals that end a program of this project in order, or have it read its files again.</summary>
+/// <summary>Registers handlers for the POSIX signals that request a graceful shutdown or a configuration reload.</summary>
 internal static partial class Signals
 {
     private const int HangUp = 1;
     private const nint ByDefault = 0;
 
-    /// <summary>Runs something at each such signal, which has no other effect, until the registration is disposed of.</summary>
+    /// <summary>Runs an action each time the signal arrives, instead of the signal's default behavior, until the registration is disposed.</summary>
     public static PosixSignalRegistration On(PosixSignal signal, Action act)
     {
-        // .NET leaves alone what was ignored when the program began, and nohup has it begin so: nobody could have the files read again.
+        // .NET does not handle a signal that was ignored at process start, and nohup ignores SIGHUP. Reset it, or reloading would not work.
         if (signal == PosixSignal.SIGHUP) _ = SetHandler(HangUp, ByDefault);
         return PosixSignalRegistration.Create(signal, context =>
         {
-            context.Cancel = true;   // the program ends by itself
+            context.Cancel = true;   // the process shuts down on its own
             act();
         });
     }

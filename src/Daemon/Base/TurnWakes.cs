@@ -1,14 +1,14 @@
 namespace Membership.Daemon.Base;
 
-/// <summary>Whom the ring thread has news for at the end of a turn. A few who have little to do go on on this thread, so that a lone message reaches its program without another one; all others on the pool. Ring thread only.</summary>
+/// <summary>Collects the waiters to wake at the end of a ring thread iteration. A few waiters with little work run inline, so that a single message reaches its client without a thread switch. The rest run on the thread pool. Used only on the ring thread.</summary>
 internal sealed class TurnWakes
 {
-    /// <summary>More of them would delay the token.</summary>
+    /// <summary>The maximum number of waiters run inline per iteration. More would delay the token.</summary>
     private const int HereMax = 16;
 
     private readonly List<BatchSignal> _light = [];
 
-    /// <summary>Wakes whoever waits for this signal, at the latest in <see cref="Run"/>.</summary>
+    /// <summary>Wakes the signal's waiters, either immediately or in the next <see cref="Run"/>.</summary>
     public void Raise(BatchSignal signal)
     {
         if (signal.IsLight is null) signal.Raise();
@@ -19,7 +19,7 @@ internal sealed class TurnWakes
         }
     }
 
-    /// <summary>Wakes the others, once everything is published.</summary>
+    /// <summary>Wakes the deferred waiters. Call this after all of the iteration's events have been published.</summary>
     public void Run()
     {
         for (var i = 0; i < _light.Count; i++)

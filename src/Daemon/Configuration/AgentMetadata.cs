@@ -3,26 +3,26 @@ using System.Xml;
 namespace Membership.Daemon.Configuration;
 
 /// <summary>A parameter of a fence agent.</summary>
-/// <param name="Name">As the agent reads it.</param>
-/// <param name="IsRequired">The agent does nothing without it.</param>
-/// <param name="FormerName">An older word for the same; empty: there is none.</param>
+/// <param name="Name">The name under which the agent reads the parameter.</param>
+/// <param name="IsRequired">True if the agent cannot run without the parameter.</param>
+/// <param name="FormerName">The deprecated name of the same parameter; empty if there is none.</param>
 /// <param name="Default">The value that the agent uses when the parameter is not set; empty if there is none.</param>
 internal sealed record AgentParameter(string Name, bool IsRequired, string FormerName, string Default = "");
 
-/// <summary>What a fence agent says of itself.</summary>
-/// <param name="Parameters">All, also those that are there under an older name.</param>
-/// <param name="Actions">What it can be asked for.</param>
+/// <summary>The metadata that a fence agent reports about itself.</summary>
+/// <param name="Parameters">All parameters, including deprecated aliases.</param>
+/// <param name="Actions">The actions that the agent supports.</param>
 internal sealed record AgentMetadata(IReadOnlyList<AgentParameter> Parameters, IReadOnlyList<string> Actions)
 {
-    /// <summary>More text than this is refused; the longest of Debian's agents has 13 KiB.</summary>
+    /// <summary>The maximum length of the metadata XML. The longest among Debian's agents is 13 KiB.</summary>
     public const int LengthMax = 256 * 1024;
 
     private static readonly XmlReaderSettings Plain = new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = LengthMax };
 
-    /// <summary>The parameter of this name, spelled with dashes or underscores; null if the agent has none.</summary>
+    /// <summary>Finds a parameter by name, treating dashes and underscores as equal. Returns null if the agent has no such parameter.</summary>
     public AgentParameter? Find(string name) => Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
 
-    /// <summary>Reads the XML that an agent prints for <c>metadata</c>; null: it is none.</summary>
+    /// <summary>Parses the XML that an agent prints for the <c>metadata</c> action. Returns null if the text is not valid agent metadata.</summary>
     public static AgentMetadata? Parse(string text)
     {
         List<AgentParameter> parameters = [];
@@ -38,7 +38,7 @@ internal sealed record AgentMetadata(IReadOnlyList<AgentParameter> Parameters, I
                 if (reader.Name == "content" && parameters.Count > 0)
                     parameters[^1] = parameters[^1] with { Default = reader.GetAttribute("default") ?? "" };
                 if (reader.GetAttribute("name") is not { Length: > 0 } name) continue;
-                // An older name is there a second time for itself, required like the newer one.
+                // A deprecated name has its own entry, which is marked as required like its replacement. Only the replacement counts as required.
                 if (reader.Name == "parameter") parameters.Add(new AgentParameter(name, reader.GetAttribute("required") == "1" && reader.GetAttribute("deprecated") != "1", reader.GetAttribute("obsoletes") ?? ""));
                 if (reader.Name == "action") actions.Add(name);
             }

@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What this machine knows of a fence agent.</summary>
-/// <param name="IsThere">The program is on this machine.</param>
-/// <param name="Metadata">What it says of itself; null: nothing that can be read.</param>
-/// <param name="Problem">Why, as it reads after "it"; empty with metadata.</param>
+/// <summary>The result of querying a fence agent on this host for its metadata.</summary>
+/// <param name="IsThere">True if the agent is installed on this host.</param>
+/// <param name="Metadata">The agent's metadata, or null if it returned nothing usable.</param>
+/// <param name="Problem">The reason that there is no metadata, phrased to follow "it". Empty on success.</param>
 internal sealed record AgentAnswer(bool IsThere, AgentMetadata? Metadata, string Problem);
 
-/// <summary>Asks the fence agents on this machine which parameters they take. No agent speaks to its device for that.</summary>
+/// <summary>Queries the locally installed fence agents for the parameters that they accept. The query does not contact any fence device.</summary>
 internal static class AgentQuestions
 {
     /// <summary>How long an agent may take to print its metadata.</summary>
@@ -18,8 +18,8 @@ internal static class AgentQuestions
 
     private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    /// <summary>The answer of each agent that the configuration names.</summary>
-    /// <param name="configuration">Names them.</param>
+    /// <summary>Queries every agent that the configuration uses and returns the results by agent name.</summary>
+    /// <param name="configuration">The configuration that lists the fence devices.</param>
     /// <param name="timeout">An agent that takes longer is killed.</param>
     public static async Task<IReadOnlyDictionary<string, AgentAnswer>> AskAsync(ClusterConfiguration configuration, TimeSpan timeout)
     {
@@ -28,10 +28,10 @@ internal static class AgentQuestions
         return agents.Zip(answers).ToDictionary(static each => each.First, static each => each.Second, StringComparer.Ordinal);
     }
 
-    /// <summary>The answer of one agent, which is killed after <paramref name="timeout"/>.</summary>
+    /// <summary>Queries one agent, and kills it if it runs longer than <paramref name="timeout"/>.</summary>
     public static async Task<AgentAnswer> AskAsync(string agent, TimeSpan timeout)
     {
-        if (Folders.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(File.Exists) is not { } program) return new AgentAnswer(false, null, "is not there");
+        if (Folders.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(File.Exists) is not { } program) return new AgentAnswer(false, null, "is not installed");
         var start = new ProcessStartInfo(program, ["-o", "metadata"]) { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = "/" };
         start.Environment.Clear();
         start.Environment["PATH"] = string.Join(':', Folders);
@@ -40,11 +40,11 @@ internal static class AgentQuestions
         using var limit = new CancellationTokenSource(timeout);
         try
         {
-            if (await BackgroundStart.RunAsync(start, static process => process.Start(), limit.Token) is not { } begun) return new AgentAnswer(true, null, $"does not start within {Units.Text(timeout)}");
+            if (await BackgroundStart.RunAsync(start, static process => process.Start(), limit.Token) is not { } begun) return new AgentAnswer(true, null, $"did not start within {Units.Text(timeout)}");
             using var process = begun;
             return await ReadAsync(process, timeout, limit.Token);
         }
-        catch (Exception cannot) when (cannot is Win32Exception or IOException or AggregateException)   // the last: from Kill
+        catch (Exception cannot) when (cannot is Win32Exception or IOException or AggregateException)   // Kill may throw AggregateException
         {
             return new AgentAnswer(true, null, $"cannot be started: {cannot.Message}");
         }
@@ -60,19 +60,19 @@ internal static class AgentQuestions
             if (text.Length > AgentMetadata.LengthMax) return new AgentAnswer(true, null, $"prints more than {Units.Text((long)AgentMetadata.LengthMax)}");
             if (AgentMetadata.Parse(text) is { } metadata) return new AgentAnswer(true, metadata, "");
             var last = (await complaint).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).LastOrDefault("");
-            return new AgentAnswer(true, null, last.Length == 0 ? "prints no metadata" : $"prints no metadata but {Printable.Value(Printable.Text(last, 200))}");
+            return new AgentAnswer(true, null, last.Length == 0 ? "prints no metadata" : $"prints no metadata, only {Printable.Value(Printable.Text(last, 200))}");
         }
         catch (OperationCanceledException)
         {
-            return new AgentAnswer(true, null, $"does not answer within {Units.Text(timeout)}");
+            return new AgentAnswer(true, null, $"did not respond within {Units.Text(timeout)}");
         }
         finally
         {
-            BackgroundStart.Kill(process);   // also one that goes on printing, and what it has started
+            BackgroundStart.Kill(process);   // also kills an agent that is still printing, and its children
         }
     }
 
-    /// <summary>All, or a little more than metadata may have.</summary>
+    /// <summary>Reads to the end of the stream, but stops as soon as the metadata length limit is exceeded.</summary>
     private static async Task<string> ReadAsync(StreamReader from, CancellationToken cancellationToken)
     {
         var text = new StringBuilder();

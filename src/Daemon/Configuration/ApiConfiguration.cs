@@ -3,34 +3,34 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Where clients reach the daemon.</summary>
-/// <param name="Socket">Unix socket, absolute; null = the daemon's default.</param>
-/// <param name="Tcp">Network and port for remote clients, as written; null = none.</param>
-/// <param name="Page">Address of the HTTP page with metrics and health; null = none.</param>
+/// <summary>The <c>api</c> section of the configuration: the daemon's listeners and access rules.</summary>
+/// <param name="Socket">The absolute path of the Unix socket, or null for the default.</param>
+/// <param name="Tcp">The network and port for remote clients, as written in the file, or null for no TCP listener.</param>
+/// <param name="Page">The HTTP address for metrics and health checks, or null for no HTTP listener.</param>
 internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? Page)
 {
-    /// <summary>What whoever reaches the page may see of the cluster.</summary>
+    /// <summary>How much cluster detail the web page shows to anyone who can reach it.</summary>
     public PageShows PageShows { get; init; }
 
-    /// <summary>Further host names under which the page is served, such as that of a reverse proxy.</summary>
+    /// <summary>Additional host names under which the web page is served, such as that of a reverse proxy.</summary>
     public IReadOnlyList<string> PageHosts { get; init; } = [];
 
-    /// <summary>Certificate, key and authorities of the TCP listener.</summary>
+    /// <summary>The certificate, key and CA files of the TCP listener.</summary>
     public required TlsFiles Tls { get; init; }
 
-    /// <summary>Who has which role, in the order of the file.</summary>
+    /// <summary>The entries of <c>api.roles</c>, in file order.</summary>
     public required IReadOnlyList<RoleGrant> Roles { get; init; }
 }
 
-/// <summary>What the page shows beside metrics and health.</summary>
+/// <summary>The values of <c>api.page_shows</c>: what the HTTP listener serves in addition to metrics and health checks.</summary>
 internal enum PageShows
 {
-    /// <summary>No picture of the cluster.</summary>
+    /// <summary>No cluster overview is served.</summary>
     Nothing,
 
-    /// <summary>Names and states.</summary>
+    /// <summary>The cluster overview shows names and states.</summary>
     Names,
 
-    /// <summary>All sentences too; some quote the last line of a program, which may hold a secret.</summary>
+    /// <summary>The cluster overview also shows reason texts. Some quote a program's last output line, which may contain a secret.</summary>
     Reasons,
 }

@@ -8,75 +8,75 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>The configuration as checked values. Cannot be invalid.</summary>
-/// <remarks>What <see cref="ConfigurationDigest.Canonical"/> writes concerns the whole cluster; the rest is for this machine alone.</remarks>
+/// <summary>The parsed and validated configuration. An instance is always valid.</summary>
+/// <remarks>The values that <see cref="ConfigurationDigest.Canonical"/> writes apply to the whole cluster. The other values are local to this node.</remarks>
 internal sealed record ClusterConfiguration
 {
-    /// <summary>Where it was read, absolute.</summary>
+    /// <summary>The absolute path of the configuration file.</summary>
     public required string File { get; init; }
 
-    /// <summary>Name of the cluster; part of every key.</summary>
+    /// <summary>The cluster name, which is an input to the derivation of every encryption key.</summary>
     public required string Cluster { get; init; }
 
-    /// <summary>The key file, absolute.</summary>
+    /// <summary>The absolute path of the key file.</summary>
     public required string KeyFile { get; init; }
 
-    /// <summary>Timers.</summary>
+    /// <summary>The failure detection timeouts.</summary>
     public required TimingConfiguration Timing { get; init; }
 
-    /// <summary>How links share the traffic.</summary>
+    /// <summary>How traffic is distributed over redundant links.</summary>
     public required LinkPolicy LinkPolicy { get; init; }
 
-    /// <summary>Priority of each link, in the order of the links; the highest that is up carries passive traffic.</summary>
+    /// <summary>The priority of each link, in link order. With the passive policy, the working link with the highest priority carries the traffic.</summary>
     public required IReadOnlyList<int> LinkPriorities { get; init; }
 
-    /// <summary>Largest UDP payload that path MTU probing tries, in bytes.</summary>
+    /// <summary>The largest UDP payload that path MTU probing tries, in bytes.</summary>
     public required int DatagramBytesMax { get; init; }
 
-    /// <summary>Sizes and windows of the ring.</summary>
+    /// <summary>The ring's message size limits and flow control windows.</summary>
     public required RingConfiguration Ring { get; init; }
 
-    /// <summary>How quorum is decided.</summary>
+    /// <summary>The quorum settings.</summary>
     public required QuorumConfiguration Quorum { get; init; }
 
-    /// <summary>Every node, ascending by id.</summary>
+    /// <summary>All nodes, sorted by id.</summary>
     public required IReadOnlyList<NodeConfiguration> Nodes { get; init; }
 
-    /// <summary>Where clients reach the daemon.</summary>
+    /// <summary>The daemon's listeners and access rules.</summary>
     public required ApiConfiguration Api { get; init; }
 
-    /// <summary>Where measurements go.</summary>
+    /// <summary>The settings for exporting metrics and traces.</summary>
     public required TelemetryConfiguration Telemetry { get; init; }
 
-    /// <summary>What the cluster keeps running, in the order of the file.</summary>
+    /// <summary>The resources that the cluster keeps running, in file order.</summary>
     public required IReadOnlyList<ResourceSpec> Resources { get; init; }
 
-    /// <summary>How machines are switched off.</summary>
+    /// <summary>The cluster-wide fencing settings.</summary>
     public FencingConfiguration Fencing { get; init; } = FencingConfiguration.Default;
 
-    /// <summary>The nodes as the cores number them.</summary>
+    /// <summary>The table that maps node ids to the indexes used by the protocol cores.</summary>
     public required NodeTable Table { get; init; }
 
-    /// <summary>Digest of everything that must be equal on all nodes.</summary>
+    /// <summary>The digest of all settings that must be equal on all nodes.</summary>
     public ulong Digest => ConfigurationDigest.Of(this);
 
-    /// <summary>Digest of what two nodes must share to understand each other at all.</summary>
+    /// <summary>The digest of the settings that two nodes must share to communicate at all.</summary>
     public ulong RingDigest => ConfigurationDigest.OfRing(this);
 
-    /// <summary>Digest of <see cref="Resources"/> alone: they may change while nodes run, and another value parts nobody.</summary>
+    /// <summary>The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect nodes.</summary>
     public ulong ResourcesDigest => SpecText.Digest(Resources);
 
-    /// <summary>The node of a name, or null.</summary>
+    /// <summary>Finds a node by name. Returns null if there is none.</summary>
     public NodeConfiguration? Find(string name) => Nodes.FirstOrDefault(n => n.Name == name);
 
-    /// <summary>The node of a number, or null.</summary>
+    /// <summary>Finds a node by id. Returns null if there is none.</summary>
     public NodeConfiguration? Find(NodeId id) => Nodes.FirstOrDefault(n => n.Id == id);
 
-    /// <summary>The configured name of a node.</summary>
+    /// <summary>Returns the configured name of a node, or <c>node-ID</c> for an unknown id.</summary>
     public string NameOf(NodeId node) => Nodes.FirstOrDefault(n => n.Id == node)?.Name ?? $"node-{node}";
 
-    /// <summary>The same with further nodes, as far as they are not in it: they take part in the ring and have no vote.</summary>
-    /// <exception cref="ArgumentException">Together they are more than <see cref="NodeTable.Max"/>.</exception>
+    /// <summary>Returns a copy with the given nodes added as non-voting ring members. Nodes that are already configured are skipped.</summary>
+    /// <exception cref="ArgumentException">The total number of nodes exceeds <see cref="NodeTable.Max"/>.</exception>
     public ClusterConfiguration With(IEnumerable<NodeConfiguration> more)
     {
         var listeners = more.Where(node => !Table.TryPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsListener = true });
@@ -84,7 +84,7 @@ internal sealed record ClusterConfiguration
         return this with { Nodes = nodes, Table = new NodeTable(nodes.Select(static node => node.Id)) };
     }
 
-    /// <summary>Settings of the links of one node.</summary>
+    /// <summary>Creates the link layer options for the given node.</summary>
     public LinkOptions LinkOptions(NodeId self, IReadOnlyList<ClusterKey> keys) => new()
     {
         ClusterName = Cluster,
@@ -101,7 +101,7 @@ internal sealed record ClusterConfiguration
         ProductVersion = DaemonVersion.Text,
     };
 
-    /// <summary>Settings of the ring of one node.</summary>
+    /// <summary>Creates the Totem ring options for the given node.</summary>
     public TotemOptions TotemOptions(NodeId self) => new()
     {
         Nodes = Table,
@@ -119,120 +119,120 @@ internal sealed record ClusterConfiguration
         WindowFrames = Ring.WindowFrames,
     };
 
-    /// <summary>Settings of quorum of one node.</summary>
+    /// <summary>Creates the quorum options for the given node.</summary>
     public QuorumOptions QuorumOptions(NodeId self) => Quorum.Options(self, Nodes) with { Lease = Timing.DetectionWorstCase, LinkDown = Timing.LinkDown };
 
-    /// <summary>What this file says, as quorum compares it with the others'.</summary>
+    /// <summary>The voter set and shared settings from this file, in the form that the quorum core compares with other nodes.</summary>
     public Electorate Electorate => new(QuorumOptions(default), ConfigurationDigest.Canonical(this));
 
-    /// <summary>A keeper runs what is configured, and speaks to devices.</summary>
+    /// <summary>True if resources or fence devices are configured. The keeper (the privileged resource executor) operates both.</summary>
     public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.Fence.Count > 0);
 
-    /// <summary>What this file says of the power of the other machines.</summary>
+    /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
     public PowerPlan PowerPlan(NodeId self) => new(
         [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.OffWithin, node.StaysOff) { Devices = EffectiveFence.Text(node) })],
         Fencing.Delay, Fencing.ForLocks);
 
-    /// <summary>The same with the devices, watchdogs and delays that another file says: they are no part of what nodes agree on.</summary>
+    /// <summary>Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the configuration that the nodes agree on.</summary>
     public ClusterConfiguration WithPowerOf(ClusterConfiguration file) => this with
     {
         Fencing = file.Fencing,
         Nodes = [.. Nodes.Select(node => file.Find(node.Id) is { } same && same.Name == node.Name ? node with { Fence = same.Fence, Watchdog = same.Watchdog } : node with { Fence = [], Watchdog = null })],
     };
 
-    /// <summary>Limits of process groups of one node.</summary>
+    /// <summary>Creates the process group options for the given node.</summary>
     public static CpgOptions GroupOptions(NodeId self) => new() { Self = self };
 }
 
-/// <summary>One node of the cluster.</summary>
-/// <param name="Name">As the operator calls it.</param>
-/// <param name="Id">1 to 65535.</param>
-/// <param name="Links">Its address on each link, A first.</param>
-/// <param name="Votes">Its weight.</param>
+/// <summary>The configuration of one cluster node.</summary>
+/// <param name="Name">The node name that operators use.</param>
+/// <param name="Id">The node id, from 1 to 65535.</param>
+/// <param name="Links">The node's address on each link, starting with link A.</param>
+/// <param name="Votes">The node's number of quorum votes.</param>
 internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<IPEndPoint> Links, ulong Votes)
 {
-    /// <summary>It takes part in the ring, but the cluster's configuration does not have it: quorum does not know it.</summary>
+    /// <summary>True if the node takes part in the ring but is not in the cluster configuration. Quorum ignores such a node.</summary>
     public bool IsListener { get; init; }
 
-    /// <summary>What cuts its power: alternatives, the dearest first; all devices of one level must be off together.</summary>
+    /// <summary>The node's fencing levels, in order of preference. A level succeeds only if all of its devices are off at the same time.</summary>
     public IReadOnlyList<IReadOnlyList<FenceDevice>> Fence { get; init; } = [];
 
-    /// <summary>The longest that an order to its devices may take: those of one level work side by side, the levels one after the other.</summary>
+    /// <summary>The maximum duration of a fencing operation on this node. The devices of one level run in parallel, and the levels run in sequence.</summary>
     public TimeSpan OffWithin => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
-    /// <summary>Whether it stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
+    /// <summary>True if the node stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
     public bool StaysOff => Fence.Any(static level => level.Any(static device => device.StaysOff));
 
-    /// <summary>What resets it when its keeper does not feed it any more; null: nothing.</summary>
+    /// <summary>The watchdog that resets the node when its keeper stops feeding it (self-fencing), or null if there is none.</summary>
     public WatchdogConfiguration? Watchdog { get; init; }
 }
 
-/// <summary>A watchdog of a machine.</summary>
-/// <param name="Device">Its path.</param>
-/// <param name="IsTrusted">It counts as proof though the kernel alone keeps its time, or the machine can be paused.</param>
+/// <summary>The watchdog device of a node.</summary>
+/// <param name="Device">The path of the device.</param>
+/// <param name="IsTrusted">True to accept the watchdog as proof of self-fencing even if only the kernel runs its timer (a software watchdog) or the host can be paused.</param>
 internal sealed record WatchdogConfiguration(string Device, bool IsTrusted);
 
-/// <summary>How machines are switched off.</summary>
-/// <param name="Delay">Of a pair that is cut: how long the one that ran less waits for the other. Longer than a new view and the devices of either may take.</param>
-/// <param name="ForLocks">Also for a lock that somebody has waited for.</param>
+/// <summary>The <c>fencing</c> section of the configuration.</summary>
+/// <param name="Delay">When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. Must cover a view change plus either node's fencing time.</param>
+/// <param name="ForLocks">True to also fence a missing node when a client is waiting for a lock that the node holds.</param>
 internal sealed record FencingConfiguration(TimeSpan Delay, bool ForLocks)
 {
-    /// <summary>What holds where the file says nothing.</summary>
+    /// <summary>The default fencing settings.</summary>
     public static readonly FencingConfiguration Default = new(TimeSpan.FromSeconds(12), false);
 }
 
-/// <summary>Timers: a profile or three values.</summary>
-/// <param name="Profile">fast, lan, wan or custom.</param>
-/// <param name="Token">No token for this long: the ring is given up.</param>
-/// <param name="Consensus">Members that do not agree for this long are left out; at least 1.2 x token.</param>
-/// <param name="LinkDown">A silent link is down after this time; at most 0.75 x token.</param>
+/// <summary>The failure detection timeouts, from a named profile or from three custom values.</summary>
+/// <param name="Profile">The profile name: fast, lan, wan or custom.</param>
+/// <param name="Token">The token timeout. If no token arrives for this long, a new ring is formed.</param>
+/// <param name="Consensus">The consensus timeout. Nodes that do not agree on the membership within this time are excluded. At least 1.2 x token.</param>
+/// <param name="LinkDown">The time after which a silent link is marked down. At most 0.75 x token.</param>
 internal sealed record TimingConfiguration(string Profile, TimeSpan Token, TimeSpan Consensus, TimeSpan LinkDown)
 {
-    /// <summary>The name of three values that are no profile.</summary>
+    /// <summary>The profile name for timeouts that are set individually.</summary>
     public const string Custom = "custom";
 
     public static readonly TimingConfiguration Fast = new("fast", TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(300), TimeSpan.FromMilliseconds(150));
     public static readonly TimingConfiguration Lan = new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
     public static readonly TimingConfiguration Wan = new("wan", TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(6), TimeSpan.FromSeconds(3));
 
-    /// <summary>The same by the name of the profile that has these values, if one has.</summary>
+    /// <summary>The predefined profile that has the same timeouts, or this instance if there is none.</summary>
     public TimingConfiguration Named => new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
 
     private static readonly TimeSpan JoinMax = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Pace of joins while a ring is formed: 50 ms, faster when the token timeout is below 250 ms.</summary>
+    /// <summary>The interval between Join messages while a ring is forming: 50 ms, or less if the token timeout is below 250 ms.</summary>
     public TimeSpan Join => Token / 5 < JoinMax ? Token / 5 : JoinMax;
 
-    /// <summary>Pace of heartbeats to ring neighbours.</summary>
+    /// <summary>The interval between heartbeats to ring neighbours.</summary>
     public TimeSpan Heartbeat => LinkDown / 4;
 
-    /// <summary>A held or lost token is sent again at this pace.</summary>
+    /// <summary>The interval at which a held or lost token is sent again.</summary>
     public TimeSpan TokenRetransmit => LinkDown / 3;
 
-    /// <summary>A lost node is out of the view after this time even when no link says anything.</summary>
+    /// <summary>The maximum time until a failed node is removed from the view, even if no link reports the failure.</summary>
     public TimeSpan DetectionWorstCase => Token + Consensus;
 }
 
-/// <summary>Sizes and windows of the ring, in bytes unless the name says otherwise.</summary>
-/// <param name="MessageBytesMax">Largest message.</param>
-/// <param name="QueueBytesMax">Submitted bytes that may wait for the token.</param>
-/// <param name="WindowBytes">What all members together may multicast in one rotation.</param>
-/// <param name="VisitBytes">What one member may multicast in one visit of the token.</param>
-/// <param name="PostTokenBytes">The part of a visit that may follow the token (accelerated ring); 0 = classic ring.</param>
-/// <param name="WindowFrames">Frames that may be in flight; a power of two.</param>
+/// <summary>The ring's size limits and flow control windows, in bytes unless the name gives another unit.</summary>
+/// <param name="MessageBytesMax">The maximum size of a message.</param>
+/// <param name="QueueBytesMax">The maximum amount of submitted data that may wait for the token.</param>
+/// <param name="WindowBytes">The amount that all members together may multicast in one token rotation.</param>
+/// <param name="VisitBytes">The amount that one member may multicast in one token visit.</param>
+/// <param name="PostTokenBytes">The part of a visit's data that may be sent after passing on the token (accelerated ring). 0 selects the classic ring.</param>
+/// <param name="WindowFrames">The maximum number of frames in flight. Must be a power of two.</param>
 internal sealed record RingConfiguration(int MessageBytesMax, int QueueBytesMax, int WindowBytes, int VisitBytes, int PostTokenBytes, int WindowFrames);
 
-/// <summary>How quorum is decided, as written.</summary>
-/// <param name="Mode">majority, two-node or last-man-standing.</param>
-/// <param name="WaitForAll">After a start no quorum before every node was seen once.</param>
-/// <param name="StartWait">After a start no quorum before every node was seen once, or this time has passed; zero: that does not matter.</param>
-/// <param name="LastManStandingWindow">How long no node may be lost before expected votes fall.</param>
-/// <param name="TieBreaker">Which half goes on after an even split.</param>
-/// <param name="TieBreakerNodes">Of a list: in order of preference.</param>
-/// <param name="AllowDownscale">A node that leaves in order lowers the expected votes.</param>
-/// <param name="ExpectedVotes">Votes that count as all; null = the sum of the nodes' votes.</param>
-/// <param name="TrackExpectedVotes">Remember the highest expected votes on disk.</param>
-/// <param name="Witness">The witness that may add votes; null = none.</param>
+/// <summary>The <c>quorum</c> section of the configuration, as written in the file.</summary>
+/// <param name="Mode">The quorum mode: majority, two-node or last-man-standing.</param>
+/// <param name="WaitForAll">True to withhold quorum after startup until every node has been seen once.</param>
+/// <param name="StartWait">After startup, quorum is withheld until every node has been seen once or this time has passed. Zero disables the option.</param>
+/// <param name="LastManStandingWindow">How long the membership must go without losing a node before expected votes are lowered.</param>
+/// <param name="TieBreaker">Selects the partition that stays quorate after an even split.</param>
+/// <param name="TieBreakerNodes">The nodes of a list tie-breaker, in order of preference.</param>
+/// <param name="AllowDownscale">True to lower the expected votes when a node leaves gracefully.</param>
+/// <param name="ExpectedVotes">The total votes that quorum is calculated from, or null for the sum of the nodes' votes.</param>
+/// <param name="TrackExpectedVotes">True to persist the highest expected votes on disk.</param>
+/// <param name="Witness">The witness that may add votes, or null if there is none.</param>
 internal sealed record QuorumConfiguration(
     QuorumMode Mode,
     bool WaitForAll,
@@ -245,11 +245,11 @@ internal sealed record QuorumConfiguration(
     bool TrackExpectedVotes,
     WitnessConfiguration? Witness)
 {
-    /// <summary>What holds where the file says nothing.</summary>
+    /// <summary>The default quorum settings.</summary>
     public static readonly QuorumConfiguration Default = new(
         QuorumMode.Majority, false, TimeSpan.Zero, TimeSpan.FromSeconds(10), TieBreakerKind.None, [], false, null, false, null);
 
-    /// <summary>The settings of one node's quorum core.</summary>
+    /// <summary>Creates the quorum core's options for the given node.</summary>
     public QuorumOptions Options(NodeId self, IReadOnlyList<NodeConfiguration> nodes) => new()
     {
         Self = self,
@@ -269,16 +269,16 @@ internal sealed record QuorumConfiguration(
     };
 }
 
-/// <summary>The witness (quorum device) of the cluster: <c>membershipd --witness</c> on a machine of its own.</summary>
-/// <param name="Host">Name or address of the witness; the name its certificate is checked against.</param>
-/// <param name="Port">Its TCP port.</param>
-/// <param name="Algorithm">How it grants its votes.</param>
-/// <param name="Votes">Votes it adds.</param>
-/// <param name="Tls">Certificate and key of this node, and the certificates that sign those of witness and nodes.</param>
-/// <param name="Timeout">A witness that is silent for this long is lost, and its votes with it.</param>
-/// <param name="Heuristics">Commands that speak for or against this node's part.</param>
-/// <param name="TieBreaker">Which part the witness prefers among equals; none = the one that had its votes before, then lowest.</param>
-/// <param name="TieBreakerNodes">Of a list: in order of preference.</param>
+/// <summary>The cluster's witness (quorum device): <c>membershipd --witness</c> running on a separate host.</summary>
+/// <param name="Host">The host name or address of the witness. Its certificate is verified against this name.</param>
+/// <param name="Port">The TCP port of the witness.</param>
+/// <param name="Algorithm">The algorithm by which the witness grants its votes.</param>
+/// <param name="Votes">The number of votes that the witness adds.</param>
+/// <param name="Tls">This node's certificate and key, and the CA certificates that sign the witness and node certificates.</param>
+/// <param name="Timeout">If the witness is silent for this long, it is considered lost and its votes no longer count.</param>
+/// <param name="Heuristics">Health check commands whose results count for or against this node's partition.</param>
+/// <param name="TieBreaker">Selects among equal partitions. With none, the witness prefers the partition that last had its votes, then the lowest node id.</param>
+/// <param name="TieBreakerNodes">The nodes of a list tie-breaker, in order of preference.</param>
 internal sealed record WitnessConfiguration(
     string Host,
     int Port,
@@ -290,26 +290,26 @@ internal sealed record WitnessConfiguration(
     TieBreakerKind TieBreaker,
     IReadOnlyList<NodeId> TieBreakerNodes)
 {
-    /// <summary>False: the cluster has this witness, but this machine's file names no certificates for it, so that this node cannot have a session with it. <see cref="Tls"/> is then that of the api.</summary>
+    /// <summary>False if the cluster has this witness but the local file lists no certificates for it, so this node cannot connect to it. <see cref="Tls"/> then holds the files from <c>api.tls</c>.</summary>
     public bool HasClient { get; init; } = true;
 
-    /// <summary>host:port, for messages.</summary>
+    /// <summary>The witness address as host:port, for use in messages.</summary>
     public string Address => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }
 
-/// <summary>Where measurements go, beside the page.</summary>
-/// <param name="Otlp">Collector that metrics and traces are sent to; null = none.</param>
-/// <param name="Protocol">How it is spoken to.</param>
-/// <param name="Interval">Metrics are sent this often.</param>
-/// <param name="Traces">Spans are sent, too.</param>
-/// <param name="Groups">Process groups whose members are counted by name.</param>
+/// <summary>The <c>telemetry</c> section of the configuration: export of metrics and traces, in addition to the HTTP endpoint.</summary>
+/// <param name="Otlp">The OTLP collector that receives metrics and traces, or null to disable export.</param>
+/// <param name="Protocol">The transport protocol for the collector.</param>
+/// <param name="Interval">The interval between metric exports.</param>
+/// <param name="Traces">True to export spans as well as metrics.</param>
+/// <param name="Groups">The process groups whose member counts are reported under the group's name.</param>
 internal sealed record TelemetryConfiguration(Uri? Otlp, OtlpProtocol Protocol, TimeSpan Interval, bool Traces, IReadOnlyList<string> Groups)
 {
-    /// <summary>Nothing leaves the machine.</summary>
+    /// <summary>The default telemetry settings, which export nothing.</summary>
     public static readonly TelemetryConfiguration Default = new(null, OtlpProtocol.Grpc, TimeSpan.FromSeconds(10), true, []);
 }
 
-/// <summary>How a collector is spoken to.</summary>
+/// <summary>The transport protocol for an OTLP collector.</summary>
 internal enum OtlpProtocol
 {
     /// <summary>gRPC, usually port 4317.</summary>

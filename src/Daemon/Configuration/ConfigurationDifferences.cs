@@ -4,22 +4,22 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What two configurations say differently, by the path in the file. Pure.</summary>
+/// <summary>Compares two configurations and lists the differences by configuration key. Has no side effects.</summary>
 internal static class ConfigurationDifferences
 {
     private const string Links = ".links";
 
-    /// <summary>On one line.</summary>
+    /// <summary>Formats a difference as one line.</summary>
     public static string Text(Proto.ConfigurationDifference difference) => $"{difference.What}: {difference.Running} -> {difference.File}";
 
-    /// <summary>All of them, in a fixed order. The addresses of a node need its restart: it goes on with those that it was started with.</summary>
+    /// <summary>Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses that it started with.</summary>
     public static IEnumerable<Proto.ConfigurationDifference> Between(ClusterConfiguration before, ClusterConfiguration after)
     {
         var (now, then) = (Values(before), Values(after));
         foreach (var what in now.Keys.Union(then.Keys))
         {
             var (old, other) = (now.GetValueOrDefault(what, "none"), then.GetValueOrDefault(what, "none"));
-            // Three values of one's own have no profile that anybody wrote: they say it themselves.
+            // The profile name "custom" does not appear in any file, so skip it. The individual timeouts show the change.
             if (old == other || (what == "timing.profile" && (old == TimingConfiguration.Custom || other == TimingConfiguration.Custom))) continue;
             var difference = new Proto.ConfigurationDifference { What = what, Running = old, File = other };
             if (what.StartsWith("nodes.", StringComparison.Ordinal) && what.EndsWith(Links, StringComparison.Ordinal) && old != "none" && other != "none")
@@ -28,7 +28,7 @@ internal static class ConfigurationDifferences
         }
     }
 
-    /// <summary>What two sections of resources say differently. Names of nodes are those of <paramref name="configuration"/>.</summary>
+    /// <summary>Lists the differences between two <c>resources</c> sections. Node names are taken from <paramref name="configuration"/>.</summary>
     public static IEnumerable<Proto.ConfigurationDifference> Between(ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
     {
         if (SpecText.Digest(before) == SpecText.Digest(after)) yield break;
@@ -42,12 +42,12 @@ internal static class ConfigurationDifferences
             yield return new Proto.ConfigurationDifference { What = $"resources.{what}", Running = old, File = other };
         }
 
-        if (isOrder) yield return new Proto.ConfigurationDifference { What = "resources", Running = "in force", File = "the same in another order" };
+        if (isOrder) yield return new Proto.ConfigurationDifference { What = "resources", Running = "active order", File = "same resources in a different order" };
 
         Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => EffectiveResource.Text(configuration, resource), StringComparer.Ordinal);
     }
 
-    // What is derived from others would only repeat them.
+    // Derived values are omitted, because they would only repeat the differences that they are derived from.
     private static Dictionary<string, string> Values(ClusterConfiguration configuration)
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -5,19 +5,19 @@ using System.Text;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Digest of what must be equal on all nodes; compared when links are set up.</summary>
-/// <remarks>Taken over the values, not the bytes of the file: comments, order and <c>1s</c> against <c>1000ms</c> make no difference.
-/// Left out is what only one machine sees: the places of keys and certificates, heuristics of the witness, the api and telemetry sections; and how machines are switched off, which each node does by its own file. Resources have a digest of their own.</remarks>
+/// <summary>Computes the digest of the settings that must be equal on all nodes. Nodes compare digests when they establish a link.</summary>
+/// <remarks>The digest covers the values, not the bytes of the file, so comments, key order and <c>1s</c> versus <c>1000ms</c> make no difference.
+/// Node-local settings are excluded: key and certificate paths, witness heuristics, the api and telemetry sections, and fencing, for which each node uses its own file. Resources have a separate digest.</remarks>
 internal static class ConfigurationDigest
 {
-    /// <summary>First eight bytes of the SHA-256 of <see cref="Canonical"/>.</summary>
+    /// <summary>Returns the first eight bytes of the SHA-256 hash of <see cref="Canonical"/>.</summary>
     public static ulong Of(ClusterConfiguration configuration) => Digest(Canonical(configuration));
 
-    /// <summary>The same of those lines alone without which two nodes cannot understand each other, whoever counts and however fast the ring turns.</summary>
+    /// <summary>Returns the digest of only those settings that two nodes must share to communicate. Voting and timing settings are excluded.</summary>
     public static ulong OfRing(ClusterConfiguration configuration) => Digest(string.Concat(
         Canonical(configuration).Split('\n').Where(static line => line.Split(' ')[0] is "membership" or "cluster" or "links" or "ring").Select(static line => line + '\n')));
 
-    /// <summary>One line per value, in a fixed order; <see cref="SharedText"/> reads it.</summary>
+    /// <summary>Formats the cluster-wide settings as canonical text, with lines in a fixed order. <see cref="SharedText"/> parses this text.</summary>
     public static string Canonical(ClusterConfiguration c)
     {
         var text = new StringBuilder("membership 1\n");
@@ -27,7 +27,7 @@ internal static class ConfigurationDigest
         text.Append(CultureInfo.InvariantCulture, $"ring {c.Ring.MessageBytesMax} {c.Ring.QueueBytesMax} {c.Ring.WindowBytes} {c.Ring.VisitBytes} {c.Ring.PostTokenBytes} {c.Ring.WindowFrames}\n");
         var q = c.Quorum;
         text.Append(CultureInfo.InvariantCulture, $"quorum {q.Mode} {q.WaitForAll} {q.LastManStandingWindow.Ticks} {q.TieBreaker} {string.Join(',', q.TieBreakerNodes)} {q.AllowDownscale} {q.ExpectedVotes?.ToString(CultureInfo.InvariantCulture) ?? "sum"} {q.TrackExpectedVotes}\n");
-        if (q.StartWait > TimeSpan.Zero) text.Append(CultureInfo.InvariantCulture, $"start_wait {q.StartWait.Ticks}\n");   // only where it is set: older versions know no such line
+        if (q.StartWait > TimeSpan.Zero) text.Append(CultureInfo.InvariantCulture, $"start_wait {q.StartWait.Ticks}\n");   // written only if set, because older versions cannot parse this line
         if (q.Witness is { } w)
             text.Append(CultureInfo.InvariantCulture, $"witness {w.Host} {w.Port} {w.Algorithm} {w.Votes} {w.Timeout.Ticks} {w.TieBreaker} {string.Join(',', w.TieBreakerNodes)}\n");
         foreach (var node in c.Nodes.Where(static node => !node.IsListener))

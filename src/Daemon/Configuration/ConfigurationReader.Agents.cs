@@ -1,11 +1,11 @@
 namespace Membership.Daemon.Configuration;
 
-/// <content>What a fence agent of this machine says against the parameters in the file.</content>
+/// <content>Validates fence device parameters against the metadata of the locally installed fence agents.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>What agents are asked for, and what follows where one does not know it.</summary>
+    /// <summary>The actions that a fence agent must support, each with the consequence if it does not.</summary>
     private static readonly (string Action, string Otherwise)[] NeededActions =
-        [("off", "cannot switch a machine off"), ("status", "cannot say whether the machine is off, so that nobody could rely on it")];
+        [("off", "cannot power off a node"), ("status", "cannot report whether a node is off, so fencing cannot be verified")];
 
     /// <summary>Parameters that locate a program which the agent always runs, and its Debian package.</summary>
     private static readonly (string Parameter, string Package)[] HelperPrograms =
@@ -22,16 +22,16 @@ internal sealed partial class ConfigurationReader
         if (answer.Metadata is not { } metadata)
         {
             if (!_reportedPrograms.Add(agent)) return;
-            // The file is the same on all machines, and is checked on others too: one that lacks an agent does not make it wrong.
+            // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file invalid.
             map.Warn("agent", !answer.IsThere
-                ? $"is {shown}, which this machine does not have. {(agent[0] == '/' ? "Copy it to each node." : $"On each node: apt install {FenceAgents.PackageOf(agent)}")}"
-                : $"is {shown}, whose parameters are not checked: here it {answer.Problem}. Try it: {Printable.Text(agent)} -o metadata");
+                ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.PackageOf(agent)}")}"
+                : $"is {shown}, whose parameters could not be checked because it {answer.Problem}. Test it with: {Printable.Text(agent)} -o metadata");
             return;
         }
 
         foreach (var (action, otherwise) in NeededActions)
         {
-            if (!metadata.Actions.Contains(action)) map.Add("agent", $"is {shown}, which {otherwise}. Name another agent.");
+            if (!metadata.Actions.Contains(action)) map.Add("agent", $"is {shown}, which {otherwise}. Use another agent.");
         }
         CheckParameterNames(map, device, metadata);
         CheckRequiredParameters(map, device, metadata);
@@ -45,20 +45,20 @@ internal sealed partial class ConfigurationReader
         foreach (var name in device.Parameters.Keys.Where(name => metadata.Find(name) is null && FenceAgents.FalseOffCase(name) is null))
         {
             map.Add(name, name == SecretFilesKey
-                ? "is not a map. Write for example secret_files: { community: snmp.secret }."
-                : $"is no parameter of {shown}. {Remedy(name)}");
+                ? "must be a map. Example: secret_files: { community: snmp.secret }."
+                : $"is not a parameter of {shown}. {Remedy(name)}");
         }
         foreach (var name in device.SecretFiles.Keys.Where(name => metadata.Find(name) is null))
-            map.Add(SecretFilesKey, $"names {Printable.Value(name)}, which is no parameter of {shown}. {Remedy(name)}");
+            map.Add(SecretFilesKey, $"lists {Printable.Value(name)}, which is not a parameter of {shown}. {Remedy(name)}");
         if (device.SecretFile is not null && metadata.Find(device.SecretFileParameter) is null)
         {
-            map.Add("secret_file", $"has the password for {shown}, which takes none. "
-                + "Delete it, or name the parameter that it is for: secret_files: { PARAMETER: FILE }.");
+            map.Add("secret_file", $"supplies a password, but {shown} has no password parameter. "
+                + "Delete the line, or specify the parameter that the secret is for: secret_files: { PARAMETER: FILE }.");
         }
 
         string Remedy(string name) => NearestKey.Of(name, known) is { } nearest
             ? $"Did you mean {nearest}?"
-            : $"Its parameters: {Printable.Text(device.Agent)} -o metadata";
+            : $"List its parameters with: {Printable.Text(device.Agent)} -o metadata";
     }
 
     private static void CheckRequiredParameters(MapBinder map, FenceDevice device, AgentMetadata metadata)
@@ -66,10 +66,10 @@ internal sealed partial class ConfigurationReader
         var needed = metadata.Parameters.Where(static parameter => parameter is { IsRequired: true, Default: "", Name: not "action" });
         foreach (var (name, _, former, _) in needed)
         {
-            // With port_as_ip the plug is the address.
+            // With port_as_ip, the agent takes the address from the plug parameter.
             if (device.Provides(name) || device.Provides(former) || (name == "ip" && device.Provides("port_as_ip"))) continue;
             var key = name == FenceAgents.MainSecret(device.Agent) ? "secret_file" : name;
-            map.Require(key, $"{Printable.Value(device.Agent)} does nothing without it.");
+            map.Require(key, $"{Printable.Value(device.Agent)} requires this parameter.");
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class ConfigurationReader
             var program = metadata.Find(parameter) is { } declared ? device.ValueOf(parameter) ?? declared.Default : "";
             if (!program.StartsWith('/') || File.Exists(program) || !_reportedPrograms.Add(program)) continue;
             map.Warn("agent", $"is {Printable.Value(device.Agent)}, which needs {Printable.Value(program)}. "
-                + $"That program is not installed here. On each node: apt install {package}");
+                + $"That program is not installed on this host. On each node, run: apt install {package}");
         }
     }
 }

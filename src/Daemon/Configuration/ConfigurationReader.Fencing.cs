@@ -3,36 +3,36 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>What makes a machine certainly off: devices that cut its power, and its watchdog.</content>
+/// <content>Parses the fencing settings: each node's fence devices and watchdog, and the <c>fencing</c> section.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>Most levels of one machine, and most devices of one level.</summary>
+    /// <summary>The maximum number of fencing levels per node, and of devices per level.</summary>
     private const int FenceDevicesMax = 8;
 
-    private const string FenceRemedy = "Write for example fence: { agent: fence_ipmilan, ip: 10.0.9.11, username: ha, secret_file: ipmi.secret }.";
+    private const string FenceRemedy = "Example: fence: { agent: fence_ipmilan, ip: 10.0.9.11, username: ha, secret_file: ipmi.secret }.";
 
-    private const string NoParameterName = "is not the name of a parameter: letters, digits, underscores and dashes. Rename it.";
+    private const string NoParameterName = "is not a valid parameter name. Use only letters, digits, underscores and dashes.";
 
-    /// <summary>A key of the device only where its value is a map: as a plain value it has always been passed to the agent.</summary>
+    /// <summary>This key is reserved only if its value is a map. For compatibility, a scalar value is passed to the agent as a parameter.</summary>
     private const string SecretFilesKey = "secret_files";
 
     private static readonly TimeSpan OffWithin = TimeSpan.FromSeconds(10);
 
-    /// <summary>What the file says of a device itself; every other word goes to the agent.</summary>
+    /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
     private static readonly string[] DeviceWords = ["agent", "secret_file", "off_within", "after", "cuts"];
 
-    /// <summary>Parameters of agents that would make them do or believe something else than they are asked for, each with the reason.</summary>
+    /// <summary>The agent parameters that are not allowed because they would change the agent's action or result, or expose a password. Each maps to its error message.</summary>
     private static readonly Dictionary<string, string> RefusedParameters = new(StringComparer.Ordinal)
     {
-        ["action"] = "is not for the file: the agent is told what to do each time it is called. Delete it.",
-        ["option"] = "is not for the file: the agent is told what to do each time it is called. Delete it.",
-        ["method"] = "is not for the file: the machine is always switched off, asked for, and only then switched on. Delete it.",
-        ["help"] = "makes the agent print its help in place of an answer. Delete it.",
-        ["version"] = "makes the agent print its version in place of an answer. Delete it.",
-        ["delay"] = "would make each answer late. Delete it: fencing.delay says who waits for whom.",
-        ["missing_as_off"] = "would take a mistyped plug for a machine that is off. Delete it.",
-        ["password"] = "stands in a file that others may read. Write the password alone into a file of mode 0600, and name that: secret_file: NAME.",
-        ["passwd"] = "stands in a file that others may read. Write the password alone into a file of mode 0600, and name that: secret_file: NAME.",
+        ["action"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
+        ["option"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
+        ["method"] = "is not allowed: a node is always powered off, verified, and only then powered on. Delete it.",
+        ["help"] = "is not allowed: the agent would print its help instead of a result. Delete it.",
+        ["version"] = "is not allowed: the agent would print its version instead of a result. Delete it.",
+        ["delay"] = "is not allowed: it would delay every call to the agent. Delete it, and use fencing.delay to prevent a fence race.",
+        ["missing_as_off"] = "is not allowed: the agent would report a mistyped plug as a node that is off. Delete it.",
+        ["password"] = "is not allowed, because other users may be able to read this file. Put the password in its own file with mode 0600 and set secret_file: NAME.",
+        ["passwd"] = "is not allowed, because other users may be able to read this file. Put the password in its own file with mode 0600 and set secret_file: NAME.",
     };
 
     private List<IReadOnlyList<FenceDevice>> ReadFence(MapBinder node)
@@ -59,15 +59,15 @@ internal sealed partial class ConfigurationReader
 
         void CheckCount(YamlNode at, string path, int count)
         {
-            if (node.Find("fence") is YamlList && count is 0 or > FenceDevicesMax) _mistakes.Add(at, path, $"is a list of {count}, not of 1 to {FenceDevicesMax} devices. {FenceRemedy}");
+            if (node.Find("fence") is YamlList && count is 0 or > FenceDevicesMax) _mistakes.Add(at, path, $"has {count} entries, but must have 1 to {FenceDevicesMax}. {FenceRemedy}");
         }
     }
 
-    /// <summary>The supplies of one machine, written as alternatives, would let it run on while one of them is off.</summary>
+    /// <summary>Warns if redundant power supplies appear to be configured as separate levels. The node would count as fenced while it keeps running on the other supply.</summary>
     private static void WarnOfSupplies(MapBinder node, List<IReadOnlyList<FenceDevice>> levels)
     {
         if (levels.SelectMany(static level => level.Select(static device => device.Agent).Distinct()).GroupBy(static agent => agent).FirstOrDefault(static same => same.Count() > 1) is { } twice)
-            node.Warn("fence", $"has {Printable.Text(twice.Key)} in {twice.Count()} levels, and the machine counts as off when one of them is. Where each cuts one of several supplies, write them as one level: fence: [[{{ ... }}, {{ ... }}]].");
+            node.Warn("fence", $"uses {Printable.Text(twice.Key)} in {twice.Count()} levels, and the node counts as fenced when any one level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... }}, {{ ... }}]].");
     }
 
     private FenceDevice? ReadDevice(MapBinder node, YamlNode item, string path)
@@ -75,8 +75,8 @@ internal sealed partial class ConfigurationReader
         string[] words = item is YamlMap written ? [.. written.Entries.Select(static entry => entry.Key.Text)] : [];
         if (node.Map(item, path, FenceRemedy, [.. DeviceWords, .. words]) is not { } map) return null;
         var agent = ReadAgent(map);
-        var parameters = ReadParameters(map, (YamlMap)item);   // a map, as just seen
-        var secret = map.File("secret_file", _directory, "Write the password alone into a file of mode 0600 beside this one, and name it.");
+        var parameters = ReadParameters(map, (YamlMap)item);   // the check above ensures that item is a map
+        var secret = map.File("secret_file", _directory, "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
         var offWithin = map.Duration("off_within", TimeSpan.FromSeconds(1), PowerOffTime.OffWithinMax, OffWithin);
         var device = new FenceDevice(agent, parameters, secret, offWithin, map.Choice("after", false, ("on", false), ("off", true)))
         {
@@ -90,7 +90,7 @@ internal sealed partial class ConfigurationReader
 
     private SortedDictionary<string, string> ReadSecretFiles(MapBinder map, YamlMap written, FenceDevice device)
     {
-        const string Remedy = "Write the secret alone into a file of mode 0600, and name it: secret_files: { community: snmp.secret }.";
+        const string Remedy = "Put the secret in its own file with mode 0600 and refer to it: secret_files: { community: snmp.secret }.";
         string[] names = [.. written.Entries.Select(static entry => entry.Key.Text)];
         var entries = new MapBinder(written, map.PathOf(SecretFilesKey), _mistakes, names);
         SortedDictionary<string, string> files = new(StringComparer.Ordinal);
@@ -113,22 +113,22 @@ internal sealed partial class ConfigurationReader
     private static string ReadAgent(MapBinder map)
     {
         const string Form = "the name or the absolute path of a fence agent";
-        const string Remedy = "Write for example agent: fence_ipmilan.";
+        const string Remedy = "Example: agent: fence_ipmilan.";
         map.Require("agent", Remedy);
         var isSaid = map.Choice("cuts", false, ("power", true));
         if (map.Text("agent", Form, Remedy) is not { } agent) return "";
         var isName = agent.Length > 0 && agent.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.') && agent[0] != '.';
         if (!isName && !(IsPassable(agent) && IsProgram(agent)))
         {
-            map.Add("agent", $"is {Printable.Value(agent)}, not {Form}. {Remedy}");
+            map.Add("agent", $"is {Printable.Value(agent)}, but must be {Form}. {Remedy}");
             return "";
         }
 
         var shown = Printable.Value(agent);
         if (FenceAgents.DoesInstead(agent) is { } instead)
-            map.Add("agent", $"is {shown}, which does not make certain that a machine is off: {instead}. Name an agent that does, like fence_ipmilan or fence_apc.");
+            map.Add("agent", $"is {shown}, which cannot guarantee that a node is powered off: {instead}. Use a power fencing agent such as fence_ipmilan or fence_apc.");
         else if (!isSaid && !FenceAgents.CutsPower(agent))
-            map.Add("agent", $"is {shown}, of which nobody here knows what it does to a machine. {(NearestKey.Of(agent, FenceAgents.Names) is { } nearest ? $"Did you mean {nearest}? " : "")}If it cuts the power, so that nothing runs there any more, write beside it: cuts: power.");
+            map.Add("agent", $"is {shown}, an unknown fence agent. {(NearestKey.Of(agent, FenceAgents.Names) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
         return agent;
     }
 
@@ -141,37 +141,37 @@ internal sealed partial class ConfigurationReader
             if (key.Text == SecretFilesKey && value is YamlMap) continue;
             if (RefusedParameters.TryGetValue(key.Text, out var why)) _mistakes.Add(key, path, why);
             else if (!IsParameterName(key.Text)) _mistakes.Add(key, path, NoParameterName);
-            else if (map.Scalar(value, path, "a text", "Write one value.") is not { } text) continue;
-            else if (!IsPassable(text) || text.AsSpan().ContainsAny('\n', '\r')) _mistakes.Add(value, path, "has a character that no agent can be given. Delete it.");
-            else parameters.TryAdd(key.Text, text);   // a second one is a mistake already told
+            else if (map.Scalar(value, path, "a string", "Use a single value.") is not { } text) continue;
+            else if (!IsPassable(text) || text.AsSpan().ContainsAny('\n', '\r')) _mistakes.Add(value, path, "contains a character that cannot be passed to a fence agent. Remove the character.");
+            else parameters.TryAdd(key.Text, text);   // a duplicate key has already been reported
         }
         return parameters;
     }
 
     private static WatchdogConfiguration? ReadWatchdog(MapBinder node)
     {
-        const string Form = "the absolute path of a watchdog";
-        const string Remedy = "Write for example watchdog: { device: /dev/watchdog }.";
+        const string Form = "the absolute path of a watchdog device";
+        const string Remedy = "Example: watchdog: { device: /dev/watchdog }.";
         if (node.Map("watchdog", Remedy, "device", "trusted") is not { } map) return null;
         map.Require("device", Remedy);
         var device = map.Text("device", Form, Remedy) ?? "";
-        if (device.Length > 0 && !(IsPassable(device) && IsProgram(device))) map.Add("device", $"is {Printable.Value(device)}, not {Form}. {Remedy}");
+        if (device.Length > 0 && !(IsPassable(device) && IsProgram(device))) map.Add("device", $"is {Printable.Value(device)}, but must be {Form}. {Remedy}");
         return new WatchdogConfiguration(device, map.Flag("trusted", false));
     }
 
     private static FencingConfiguration ReadFencing(MapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
     {
-        var map = file.Map("fencing", "Write for example fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
+        var map = file.Map("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
         var isPair = nodes.Count == 2;
         var off = isPair ? nodes.Max(static node => node.OffWithin) : TimeSpan.Zero;
-        // Who waits must be off before its own turn comes, though the other one may have noticed the cut later: else both end up off.
+        // Prevents a fence race. The waiting node must be powered off before its delay ends, even if its peer detects the partition later. Otherwise both nodes could end up off.
         var view = timing.DetectionWorstCase - timing.LinkDown;
         var least = off > TimeSpan.Zero ? view + off : TimeSpan.Zero;
         var fallback = TimeSpan.FromSeconds(Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(least.TotalSeconds)));
         if (map is null) return new FencingConfiguration(fallback, false);
         var delay = map.Duration("delay", TimeSpan.Zero, TimeSpan.FromHours(1), fallback);
         if (delay < least)
-            map.Add("delay", $"is {Units.Text(delay)}, below {Units.Text(least)}: a new view may come {Units.Text(view)} later on one side than on the other, and the devices of one node may take {Units.Text(off)} (off_within); with less both nodes could switch each other off. Raise it, or delete the line (default {Units.Text(fallback)}).");
+            map.Add("delay", $"is {Units.Text(delay)}, below the minimum of {Units.Text(least)}, so both nodes could fence each other. One node may detect a partition {Units.Text(view)} later than the other, and fencing may take {Units.Text(off)} (off_within). Raise the value, or delete the line (default {Units.Text(fallback)}).");
         return new FencingConfiguration(delay, map.Flag("for_locks", false));
     }
 
@@ -181,16 +181,16 @@ internal sealed partial class ConfigurationReader
         if (one.Fence.Count == 0 != (other.Fence.Count == 0))
         {
             var (with, without) = one.Fence.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
-            file.Warn("nodes", $"has a power device for {Printable.Text(with)} and none for {Printable.Text(without)}: only {Printable.Text(with)} can be switched off, also where it is the healthy one. Write fence: for both.");
+            file.Warn("nodes", $"has a fence device for {Printable.Text(with)} but none for {Printable.Text(without)}. Only {Printable.Text(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
         }
         if (!ProvesByWatchdog(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
-            file.Warn("nodes", "has a watchdog, which proves nothing in quorum.mode two-node without a witness: a node that is cut off goes on and feeds it. Add a witness, or write fence: for both nodes.");
+            file.Warn("nodes", "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
     }
 
-    /// <summary>Only who loses its lease when it is cut off is reset by its watchdog.</summary>
+    /// <summary>Returns true if watchdog self-fencing works with this quorum setup. A watchdog resets an isolated node only if isolation makes the node lose its lease.</summary>
     private static bool ProvesByWatchdog(List<NodeConfiguration> nodes, QuorumConfiguration quorum) => nodes.Count > 2 || quorum.Mode != QuorumMode.TwoNode || quorum.Witness is not null;
 
-    /// <summary>What is exclusive waits for a person after the loss of a machine that nothing proves to be off.</summary>
+    /// <summary>Warns if an exclusive resource can run on a node without fencing. If that node fails, the resource stays blocked until an operator confirms that the node is down.</summary>
     private static void WarnOfWaiting(MapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         if (!resource.Exclusive) return;
@@ -200,6 +200,6 @@ internal sealed partial class ConfigurationReader
         ];
         if (unproved.Length == 0 || resource.Only.Count == 1) return;
         var names = Printable.Text(NamesOf(unproved, nodes), 200);
-        map.Warn("exclusive", $"is true, and {names} {(unproved.Length == 1 ? "has" : "have")} neither a power device nor a watchdog that proves anything: after the loss of such a machine {resource.Name} waits until you type mbr node confirm-down. Write fence: or watchdog: for {(unproved.Length == 1 ? "it" : "them")}.");
+        map.Warn("exclusive", $"is true, but {names} {(unproved.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: for {(unproved.Length == 1 ? "that node" : "those nodes")}.");
     }
 }

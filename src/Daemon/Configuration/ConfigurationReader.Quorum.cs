@@ -6,7 +6,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>How quorum is decided, and the witness.</content>
+/// <content>Parses the <c>quorum</c> section, including the witness.</content>
 internal sealed partial class ConfigurationReader
 {
     private const int CommandLinesMax = 16;
@@ -16,7 +16,7 @@ internal sealed partial class ConfigurationReader
 
     private QuorumConfiguration ReadQuorum(MapBinder file, List<NodeConfiguration> nodes)
     {
-        const string Remedy = "Write for example quorum: { mode: majority }, or delete the line.";
+        const string Remedy = "Use a value such as quorum: { mode: majority }, or delete the line.";
         var map = file.Map("quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale", "expected_votes", "expected_votes_tracking", "witness");
         if (map is null)
         {
@@ -29,7 +29,7 @@ internal sealed partial class ConfigurationReader
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
         var startWait = map.Duration("start_wait", TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero);
         var waitsForAll = map.Flag("wait_for_all", mode == QuorumMode.TwoNode && startWait == TimeSpan.Zero);
-        if (waitsForAll && startWait > TimeSpan.Zero) map.Add("start_wait", "stands beside wait_for_all: true, which waits without limit. Delete one of them.");
+        if (waitsForAll && startWait > TimeSpan.Zero) map.Add("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
         var quorum = new QuorumConfiguration(
             mode,
             waitsForAll,
@@ -52,7 +52,7 @@ internal sealed partial class ConfigurationReader
             _mistakes.Warn(file.At("nodes"), key, warning);
     }
 
-    /// <summary>What contradicts itself, at the place of the key it is about.</summary>
+    /// <summary>Reports inconsistent quorum settings, each at the source location of the key concerned.</summary>
     private void CheckQuorum(MapBinder map, QuorumOptions options)
     {
         foreach (var (key, mistake) in QuorumValidator.Check(options)) _mistakes.Add(PlaceOf(map, key), key, mistake);
@@ -72,23 +72,23 @@ internal sealed partial class ConfigurationReader
         if (map.Find("tie_breaker") is not YamlList list)
             return (map.Choice("tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest), ("highest", TieBreakerKind.Highest)), []);
         List<NodeId> chosen = [];
-        foreach (var (name, at, path) in map.Texts("tie_breaker", "", "the name of a node", "Write a name from nodes."))
+        foreach (var (name, at, path) in map.Texts("tie_breaker", "", "the name of a node", "Use a name from the nodes section."))
         {
-            if (nodes.Find(n => n.Name == name) is not { } node) _mistakes.Add(at, path, $"is {Printable.Value(name)}, not a node. Write a name from nodes.");
-            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, $"is {name}, already in the list. Delete one of them.");
+            if (nodes.Find(n => n.Name == name) is not { } node) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which is not a configured node. Use a name from the nodes section.");
+            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, $"is {name}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
-        if (list.Items.Count == 0) map.Add("tie_breaker", "is an empty list, not names of nodes. Write for example [n1, n3], or lowest.");
+        if (list.Items.Count == 0) map.Add("tie_breaker", "is an empty list. Use node names such as [n1, n3], or lowest.");
         return (TieBreakerKind.List, chosen);
     }
 
     private WitnessConfiguration? ReadWitness(MapBinder quorum, List<NodeConfiguration> nodes)
     {
-        const string Remedy = "Write for example witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
+        const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
         var map = quorum.Map("witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics", "heuristics_timeout", "tie_breaker");
         if (map is null) return null;
-        map.Require("address", "Write where the witness listens, like \"192.0.2.7:5403\".");
-        map.Require("algorithm", "Write ffsplit for an even number of nodes, lms where a single node may go on.");
+        map.Require("address", "Set it to the address that the witness listens on, such as \"192.0.2.7:5403\".");
+        map.Require("algorithm", "Use ffsplit for an even number of nodes, or lms to let a single surviving node keep quorum.");
         var (host, port) = ReadWitnessAddress(map);
         var algorithm = map.Choice("algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
         var sum = nodes.Aggregate(0UL, (all, node) => all + node.Votes);
@@ -101,7 +101,7 @@ internal sealed partial class ConfigurationReader
             (ulong)map.Number("votes", 1, (long)(VotesMax * NodeTable.Max), (long)votes),
             new TlsFiles
             {
-                Authorities = ReadWitnessFile(map, "ca_file", "the certificates that sign those of witness and nodes"),
+                Authorities = ReadWitnessFile(map, "ca_file", "the CA certificates that sign the witness and node certificates"),
                 Certificate = ReadWitnessFile(map, "certificate_file", "this node's certificate"),
                 Key = ReadWitnessFile(map, "key_file", "the private key of this node's certificate"),
             },
@@ -113,40 +113,40 @@ internal sealed partial class ConfigurationReader
 
     private static (string Host, int Port) ReadWitnessAddress(MapBinder map)
     {
-        const string Form = "a name or address and a port";
-        const string Remedy = "Write it like \"witness.example:5403\", \"192.0.2.7:5403\" or \"[2001:db8::7]:5403\".";
+        const string Form = "a host name or IP address with a port";
+        const string Remedy = "Examples: \"witness.example:5403\", \"192.0.2.7:5403\" or \"[2001:db8::7]:5403\".";
         if (map.Text("address", Form, Remedy) is not { } text) return ("", 0);
         var colon = text.LastIndexOf(':');
         var host = colon > 0 ? text[..colon] : "";
         var isLiteral = Units.TryEndPoint(text, out var endPoint);
-        // What the system reads as an address, though it is not written like one (010.0.0.1), is no name.
+        // Text that the system would parse as an IP address despite its non-standard form (010.0.0.1) is not accepted as a host name.
         var isName = !IPAddress.TryParse(host, out _) && host.Length is > 0 and <= 253 && char.IsAsciiLetterOrDigit(host[0]) && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
         if ((isLiteral || isName) && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port != 0)
             return (isLiteral ? endPoint.Address.ToString() : host, port);
-        map.Add("address", $"is {Printable.Value(text)}, not {Form}. {Remedy}");
+        map.Add("address", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
         return ("", 0);
     }
 
     private string ReadWitnessFile(MapBinder map, string key, string what)
     {
-        var remedy = $"Name the PEM file with {what}, relative to this file.";
+        var remedy = $"Set it to the PEM file that contains {what}; the path is relative to the configuration file.";
         map.Require(key, remedy);
         return map.File(key, _directory, remedy) ?? "";
     }
 
-    /// <summary>Commands of one line each, as a judgement of this machine has them.</summary>
+    /// <summary>Parses a list of health check commands (witness heuristics or resource probes). Each command is one string that is split at spaces.</summary>
     private List<IReadOnlyList<string>> ReadCommandLines(MapBinder map, string key)
     {
         const string Form = "a command with its arguments";
-        var remedy = $"Write for example {key}: [\"/usr/bin/ping -c 1 192.0.2.1\"]; the program by its absolute path, no shell.";
+        var remedy = $"Use the program's absolute path; no shell is involved. Example: {key}: [\"/usr/bin/ping -c 1 192.0.2.1\"].";
         List<IReadOnlyList<string>> commands = [];
         foreach (var (text, at, path) in map.Texts(key, remedy, Form, remedy))
         {
             var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (words.Length == 0 || !Path.IsPathRooted(words[0])) _mistakes.Add(at, path, $"is {Printable.Value(text)}, not {Form}. {remedy}");
+            if (words.Length == 0 || !Path.IsPathRooted(words[0])) _mistakes.Add(at, path, $"is {Printable.Value(text)}, but must be {Form}. {remedy}");
             else commands.Add(words);
         }
-        if (map.Find(key) is YamlList { Items.Count: > CommandLinesMax and var count }) map.Add(key, $"is a list of {count}, above {CommandLinesMax} commands. Put several checks into one script.");
+        if (map.Find(key) is YamlList { Items.Count: > CommandLinesMax and var count }) map.Add(key, $"has {count} commands, above the maximum of {CommandLinesMax}. Combine several checks into one script.");
         return commands;
     }
 }

@@ -8,19 +8,19 @@ using System.Text.Json.Nodes;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>What belongs to one type of resource, written as the JSON that its class reads: one line, keys in a fixed order, only what is set.</content>
+/// <content>Parses the type-specific settings of a resource into the JSON that the type's implementation reads: one line, with keys in a fixed order and unset values omitted.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>An interface's name has at most this many bytes (IFNAMSIZ less its final zero).</summary>
+    /// <summary>The maximum length of a network interface name in bytes (IFNAMSIZ minus the terminating zero).</summary>
     private const int InterfaceNameMax = 15;
 
-    /// <summary>systemd refuses a longer name.</summary>
+    /// <summary>The maximum length of a unit name that systemd accepts.</summary>
     private const int UnitNameMax = 255;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Of units that can be started and stopped; a name without an ending is a service, as for systemctl.</summary>
+    /// <summary>The suffixes of systemd units that can be started and stopped. As in systemctl, a name without a suffix means a service.</summary>
     private static readonly string[] UnitEndings = [".service", ".socket", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"];
 
     private static readonly JsonSerializerOptions OneLine = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -35,19 +35,19 @@ internal sealed partial class ConfigurationReader
         (ResourceTypeNames.Consumer, []),
     ];
 
-    // In which line each address of a resource was first seen.
+    // The line on which each virtual IP address first appears, for reporting duplicates.
     private readonly Dictionary<IPAddress, int> _resourceAddresses = [];
 
     private (string Type, string Settings) ReadTypeAndSettings(MapBinder map, List<NodeConfiguration> nodes)
     {
-        map.Require("type", "Write type: systemd for a unit, script for an init script, process for a program, ip for an address, hook for a program that is told of it, or consumer for one that is connected to its daemon.");
+        map.Require("type", "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.Choice("type", "", [.. Types.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
         var own = Types.First(each => each.Type == type).Words;
         foreach (var word in Types.SelectMany(each => each.Words).Distinct().Where(word => !own.Contains(word) && map.Find(word) is not null))
         {
             var others = MapBinder.Words(Types.Where(each => each.Words.Contains(word)).Select(each => each.Type));
-            map.Add(word, $"belongs to type {others}, not to {type}. Delete it, or write type: {others}.");
+            map.Add(word, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
         }
         var settings = type switch
         {
@@ -63,13 +63,13 @@ internal sealed partial class ConfigurationReader
 
     private static JsonObject ReadSystemd(MapBinder map)
     {
-        const string Remedy = "Write for example unit: nginx.service.";
+        const string Remedy = "Example: unit: nginx.service.";
         var settings = new JsonObject();
         map.Require("unit", Remedy);
-        if (map.Text("unit", "the name of a unit", Remedy) is { } unit)
+        if (map.Text("unit", "a systemd unit name", Remedy) is { } unit)
         {
             var isUnit = unit.Length is >= 1 and <= UnitNameMax && char.IsAsciiLetterOrDigit(unit[0]) && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
-            if (!isUnit) map.Add("unit", $"is {Printable.Value(unit)}, not the name of a unit. {Remedy}");
+            if (!isUnit) map.Add("unit", $"is {Printable.Value(unit)}, but must be a systemd unit name. {Remedy}");
             settings["unit"] = UnitEndings.Any(ending => unit.EndsWith(ending, StringComparison.Ordinal)) ? unit : $"{unit}.service";
         }
         ReadServiceTimes(map, settings);
@@ -78,13 +78,13 @@ internal sealed partial class ConfigurationReader
 
     private JsonObject ReadScript(MapBinder map)
     {
-        const string Remedy = "Write the name of a script in /etc/init.d or /etc/membership/resource.d, like script: httpd, or its absolute path.";
+        const string Remedy = "Use the name of a script in /etc/init.d or /etc/membership/resource.d, such as script: httpd, or an absolute path.";
         var settings = new JsonObject();
         map.Require("script", Remedy);
         if (map.Text("script", "the name or the absolute path of a script", Remedy) is { } script)
         {
             var isScript = IsPassable(script) && script.Length > 0 && (script.Contains('/', StringComparison.Ordinal) ? IsProgram(script) : script is not ("." or ".."));
-            if (!isScript) map.Add("script", $"is {Printable.Value(script)}, not the name or the absolute path of a script. {Remedy}");
+            if (!isScript) map.Add("script", $"is {Printable.Value(script)}, but must be the name or the absolute path of a script. {Remedy}");
             settings["script"] = script;
         }
         if (ReadArguments(map) is { Count: > 0 } arguments) settings["arguments"] = arguments;
@@ -94,7 +94,7 @@ internal sealed partial class ConfigurationReader
         {
             settings["monitor"] = false;
             if (map.Find("exclusive") is not (null or YamlScalar { Text: "false" })) settings["confirms_stop"] = true;
-            if (map.Find("check") is not null) map.Add("check", "has no effect with monitor: false, which turns the periodic status off. Delete one of them.");
+            if (map.Find("check") is not null) map.Add("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
         }
         ReadServiceTimes(map, settings);
         return settings;
@@ -103,15 +103,15 @@ internal sealed partial class ConfigurationReader
     private JsonArray ReadArguments(MapBinder map)
     {
         var words = new JsonArray();
-        foreach (var (text, at, path) in map.TextOrTexts("arguments", "a word that comes before start, stop or status", "Write for example arguments: [r0]."))
+        foreach (var (text, at, path) in map.TextOrTexts("arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
         {
-            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, with a character that no program can be given. Delete it.");
+            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which contains a character that cannot be passed to a program. Remove the character.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
         return words;
     }
 
-    /// <summary>Of what is asked how it is by a command of its own.</summary>
+    /// <summary>Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).</summary>
     private static void ReadServiceTimes(MapBinder map, JsonObject settings)
     {
         var interval = map.Duration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), CheckInterval);
@@ -130,7 +130,7 @@ internal sealed partial class ConfigurationReader
     private JsonObject ReadHook(MapBinder map)
     {
         var settings = new JsonObject();
-        if (map.Find("started") is null && map.Find("stopped") is null) map.Require("started", "Write what runs when the resource is here, like started: [/usr/local/bin/notify, master], or stopped: for when it goes.");
+        if (map.Find("started") is null && map.Find("stopped") is null) map.Require("started", "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: for when it stops.");
         if (ReadCommand(map, "started", "[/usr/local/bin/notify, master]") is { } started) settings["started"] = started;
         if (ReadCommand(map, "stopped", "[/usr/local/bin/notify, backup]") is { } stopped) settings["stopped"] = stopped;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
@@ -140,7 +140,7 @@ internal sealed partial class ConfigurationReader
     private JsonObject ReadProcess(MapBinder map)
     {
         var settings = new JsonObject();
-        map.Require("command", "Write the program and its arguments, like command: [/usr/bin/report, --serve].");
+        map.Require("command", "List the program and its arguments, such as command: [/usr/bin/report, --serve].");
         if (ReadCommand(map, "command", "[/usr/bin/report, --serve]") is { } command) settings["command"] = command;
         if (ReadDirectory(map) is { } directory) settings["directory"] = directory;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
@@ -150,64 +150,64 @@ internal sealed partial class ConfigurationReader
         if (check is not null) settings["check"] = check;
         if (check is not null || map.Find("check") is not null) settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         if (check is not null) settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
-        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null) map.Add("check_timeout", "stands without check_command, the command it would end. Add one, or delete it.");
+        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null) map.Add("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
         if (check is not null) ReadStartTimeout(map, settings);
-        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null) map.Add("start_timeout", "stands without check_command: a program counts as started when it runs. Add one, or delete it.");
+        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null) map.Add("start_timeout", "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
         return settings;
     }
 
-    /// <summary>A program and its arguments, or null when there is none or it cannot be run.</summary>
+    /// <summary>Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.</summary>
     private JsonArray? ReadCommand(MapBinder map, string key, string example)
     {
         if (map.Find(key) is null) return null;
-        var remedy = $"Write a list, word by word, like {key}: {example}: nothing goes through a shell.";
+        var remedy = $"Use a list with one entry per argument, such as {key}: {example}. No shell is involved.";
         var words = new JsonArray();
-        foreach (var (text, at, path) in map.Texts(key, remedy, "a word of a command", "Write \"\" for an empty argument."))
+        foreach (var (text, at, path) in map.Texts(key, remedy, "a command argument", "Use \"\" for an empty argument."))
         {
-            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, with a character that no program can be given. Delete it.");
-            else if (words.Count == 0 && !IsProgram(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, not the absolute path of a program. Write for example /usr/bin/report.");
+            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which contains a character that cannot be passed to a program. Remove the character.");
+            else if (words.Count == 0 && !IsProgram(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, $"is an empty list, not a program and its arguments. {remedy}");
+        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
         return words.Count == 0 ? null : words;
     }
 
     private static string? ReadDirectory(MapBinder map)
     {
         const string Form = "an absolute path";
-        const string Remedy = "Write for example /var/lib/report.";
+        const string Remedy = "Example: /var/lib/report.";
         if (map.Text("directory", Form, Remedy) is not { } directory) return null;
-        if (!Path.IsPathRooted(directory) || !IsPassable(directory)) map.Add("directory", $"is {Printable.Value(directory)}, not {Form}. {Remedy}");
+        if (!Path.IsPathRooted(directory) || !IsPassable(directory)) map.Add("directory", $"is {Printable.Value(directory)}, but must be {Form}. {Remedy}");
         return directory;
     }
 
     private JsonObject ReadEnvironment(MapBinder map)
     {
         SortedDictionary<string, string> variables = new(StringComparer.Ordinal);
-        foreach (var (key, value) in map.Entries("environment", "Write for example environment: { LANG: C.UTF-8 }."))
+        foreach (var (key, value) in map.Entries("environment", "Example: environment: { LANG: C.UTF-8 }."))
         {
             var path = $"{map.PathOf("environment")}.{Printable.Text(key.Text)}";
             var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0]) && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
-            if (!isName) _mistakes.Add(key, path, "is not the name of a variable: letters, digits and underscores, no digit first. Rename it.");
-            else if (map.Scalar(value, path, "a text", "Write \"\" for an empty value.") is not { } text) continue;
-            else if (!IsPassable(text)) _mistakes.Add(value, path, "has a character that no program can be given. Delete it.");
-            else if (!variables.TryAdd(key.Text, text)) _mistakes.Add(key, path, "is there twice. Delete one of them.");
+            if (!isName) _mistakes.Add(key, path, "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
+            else if (map.Scalar(value, path, "a string", "Use \"\" for an empty value.") is not { } text) continue;
+            else if (!IsPassable(text)) _mistakes.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
+            else if (!variables.TryAdd(key.Text, text)) _mistakes.Add(key, path, "is defined twice. Delete one of them.");
         }
         return new JsonObject(variables.Select(each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value)));
     }
 
     private JsonObject ReadIp(MapBinder map, List<NodeConfiguration> nodes)
     {
-        const string Form = "an address";
-        const string Remedy = "Write for example 10.0.0.100/24 or fd00::100/64; without the length of the network that of the interface counts.";
+        const string Form = "an IP address";
+        const string Remedy = "Example: 10.0.0.100/24 or fd00::100/64. Without a prefix length, that of the interface is used.";
         var settings = new JsonObject();
         map.Require("address", Remedy);
         if (map.Text("address", Form, Remedy) is { } text)
         {
-            if (!TryAddressInNetwork(text, out var address, out var prefix)) map.Add("address", $"is {Printable.Value(text)}, not {Form}. {Remedy}");
-            else if (NodeAddress.WhyNotMovable(address, prefix) is { } why) map.Add("address", $"is {text}, {why}. Write one that clients reach and no machine has.");
-            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner) map.Add("address", $"is {text}, the address of node {owner.Name} itself. Write one that no machine has.");
-            else if (!_resourceAddresses.TryAdd(address, map.At("address").Line)) map.Add("address", $"is {text}, already used in line {_resourceAddresses[address]}. Give each resource an address of its own.");
+            if (!TryAddressInNetwork(text, out var address, out var prefix)) map.Add("address", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
+            else if (NodeAddress.WhyNotMovable(address, prefix) is { } why) map.Add("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
+            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner) map.Add("address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
+            else if (!_resourceAddresses.TryAdd(address, map.At("address").Line)) map.Add("address", $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
             settings["address"] = prefix == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefix}");
         }
         if (ReadInterface(map) is { } name) settings["interface"] = name;
@@ -217,14 +217,14 @@ internal sealed partial class ConfigurationReader
     private static string? ReadInterface(MapBinder map)
     {
         const string Form = "the name of a network interface";
-        const string Remedy = "Write for example eth0, or delete the line: the route to the address decides.";
+        const string Remedy = "Use a name such as eth0, or delete the line to select the interface from the routing table.";
         if (map.Text("interface", Form, Remedy) is not { } name) return null;
         var isName = name.Length is >= 1 and <= InterfaceNameMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
-        if (!isName) map.Add("interface", $"is {Printable.Value(name)}, not {Form}. {Remedy}");
+        if (!isName) map.Add("interface", $"is {Printable.Value(name)}, but must be {Form}. {Remedy}");
         return name;
     }
 
-    /// <param name="prefix">0: not said.</param>
+    /// <param name="prefix">The prefix length, or 0 if the text has none.</param>
     private static bool TryAddressInNetwork(string text, out IPAddress address, out int prefix)
     {
         (address, prefix) = (IPAddress.None, 0);
@@ -237,7 +237,7 @@ internal sealed partial class ConfigurationReader
 
     private static bool IsProgram(string text) => Path.IsPathRooted(text) && !text.EndsWith('/');
 
-    /// <summary>Can the system hand it to a program? It ends texts at a zero, and half a character is none.</summary>
+    /// <summary>Returns true if the text can be passed to a program: it contains no NUL, which would truncate it, and no unpaired surrogate.</summary>
     private static bool IsPassable(string text)
     {
         for (var rest = text.AsSpan(); !rest.IsEmpty;)

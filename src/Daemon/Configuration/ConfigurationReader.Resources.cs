@@ -5,10 +5,10 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>The section <c>resources</c>: the words that all types share. What belongs to one type is read in <c>ConfigurationReader.ResourceTypes.cs</c>.</content>
+/// <content>Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in <c>ConfigurationReader.ResourceTypes.cs</c>.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>More resources than this are refused.</summary>
+    /// <summary>The maximum number of resources in a configuration.</summary>
     public const int ResourcesMax = 500;
 
     private const int ResourceNameMax = 64;
@@ -20,16 +20,16 @@ internal sealed partial class ConfigurationReader
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split", "on_stop_failure",
     ];
 
-    // In which line each name of a resource was first seen.
+    // The line on which each resource name first appears, for reporting duplicates.
     private readonly Dictionary<string, int> _resources = new(StringComparer.Ordinal);
 
     private List<ResourceSpec> ReadResources(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
-        const string Remedy = "Write a list with one line per resource, like - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
+        const string Remedy = "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
         var items = file.List("resources", Remedy);
-        if (items.Count > ResourcesMax) file.Add("resources", $"is a list of {items.Count}, above {ResourcesMax} resources. Start what belongs together from one resource.");
+        if (items.Count > ResourcesMax) file.Add("resources", $"has {items.Count} entries, above the maximum of {ResourcesMax}. Combine related services into one resource.");
 
-        List<(string Name, MapBinder Map)> named = [];   // all names first: a resource may speak of one further down
+        List<(string Name, MapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ResourcesMax); i++)
         {
             if (file.Map(items[i], $"resources[{i}]", Remedy, ResourceWords) is { } map) named.Add((ReadResourceName(map), map));
@@ -42,12 +42,12 @@ internal sealed partial class ConfigurationReader
     private string ReadResourceName(MapBinder map)
     {
         const string Form = "1 to 64 letters, digits, dots, dashes or underscores";
-        const string Remedy = "Name the resource, for example name: web-ip.";
+        const string Remedy = "Give the resource a name, such as name: web-ip.";
         map.Require("name", Remedy);
         if (map.Text("name", Form, Remedy) is not { } name) return "";
         var isName = name.Length is >= 1 and <= ResourceNameMax && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
-        if (!isName) map.Add("name", $"is {Printable.Value(name)}, not {Form}. {Remedy}");
-        else if (!_resources.TryAdd(name, map.At("name").Line)) map.Add("name", $"is {name}, the name of the resource in line {_resources[name]}. Give each resource its own name.");
+        if (!isName) map.Add("name", $"is {Printable.Value(name)}, but must be {Form}. {Remedy}");
+        else if (!_resources.TryAdd(name, map.At("name").Line)) map.Add("name", $"is {name}, which the resource on line {_resources[name]} already uses. Give each resource a unique name.");
         return name;
     }
 
@@ -80,25 +80,25 @@ internal sealed partial class ConfigurationReader
 
     private void CheckSplit(MapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
     {
-        if (resource is { ServesBothSides: true, Exclusive: true }) map.Add("split", "is serve-both, but the resource is exclusive and never runs twice. Delete one of them.");
-        // A witness decides what a pair did by this word before it had one; the word may stay.
-        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null }) map.Warn("split", "has no effect: only in quorum.mode two-node can both sides of a cut have quorum.");
+        if (resource is { ServesBothSides: true, Exclusive: true }) map.Add("split", "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
+        // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now decides.
+        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null }) map.Warn("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
         if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null && map.Find("exclusive") is null or YamlScalar { Text: "false" })
-            _mistakes.Add(map.At("exclusive"), map.Path, "is not exclusive, and in quorum.mode two-node both nodes would run it while the cable between them is cut. Write mode: majority and add a witness with algorithm ffsplit, or add a third node; or accept it with split: serve-both.");
+            _mistakes.Add(map.At("exclusive"), map.Path, "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
     }
 
     private static (Failback When, TimeSpan After) ReadFailback(MapBinder map)
     {
-        const string Form = "never, always or after with a time";
-        const string Remedy = "Write for example failback: after 10m.";
+        const string Form = "never, always or after DURATION";
+        const string Remedy = "Example: failback: after 10m.";
         const string After = "after ";
         if (map.Text("failback", Form, Remedy) is not { } text) return (Failback.Never, TimeSpan.Zero);
-        if (text is not "never" && map.Find("prefer") is null) map.Warn("failback", "has no effect without prefer: there is no node to go back to.");
+        if (text is not "never" && map.Find("prefer") is null) map.Warn("failback", "has no effect without prefer: there is no preferred node to fail back to.");
         if (text is "never") return (Failback.Never, TimeSpan.Zero);
         if (text is "always") return (Failback.Always, TimeSpan.Zero);
         var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryDuration(text[After.Length..].Trim(), out var time)) map.Add("failback", $"is {Printable.Value(text)}, not {Form}. {Remedy}");
-        else if (time < min || time > max) map.Add("failback", $"is {Printable.Value(text)}, not after 1s to 24h. {Remedy}");
+        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryDuration(text[After.Length..].Trim(), out var time)) map.Add("failback", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
+        else if (time < min || time > max) map.Add("failback", $"is {Printable.Value(text)}, but the duration must be 1s to 24h. {Remedy}");
         else return (Failback.After, time);
         return (Failback.Never, TimeSpan.Zero);
     }
@@ -107,7 +107,7 @@ internal sealed partial class ConfigurationReader
     {
         var prefer = ReadNodeNames(map, "prefer", nodes);
         var outside = only.Count == 0 ? [] : prefer.Except(only).ToList();
-        if (outside.Count > 0) map.Add("prefer", $"names {NamesOf(outside, nodes)}, where only does not let it run. Add it to only, or delete it here.");
+        if (outside.Count > 0) map.Add("prefer", $"lists {NamesOf(outside, nodes)}, which the key only excludes. Add the node to only, or remove it from prefer.");
         return prefer;
     }
 
@@ -117,14 +117,14 @@ internal sealed partial class ConfigurationReader
     private List<NodeId> ReadNodeNames(MapBinder map, string key, List<NodeConfiguration> nodes)
     {
         List<NodeId> chosen = [];
-        if (nodes.Count == 0) return chosen;   // a mistake of its own
-        foreach (var (text, at, path) in map.TextOrTexts(key, "the name or id of a node", $"Write for example {key}: [{Printable.Text(nodes[0].Name)}]."))
+        if (nodes.Count == 0) return chosen;   // already reported as an error in the nodes section
+        foreach (var (text, at, path) in map.TextOrTexts(key, "the name or id of a node", $"Example: {key}: [{Printable.Text(nodes[0].Name)}]."))
         {
-            if (FindNode(nodes, text) is not { } node) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, not a node. {Meant(text, nodes.Select(each => each.Name), "Write a name from nodes.")}");
-            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, () => $"is {text}, already in the list. Delete one of them.");
+            if (FindNode(nodes, text) is not { } node) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which is not a configured node. {Meant(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
+            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, "is an empty list, not names of nodes. Delete the line to mean all nodes.");
+        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, "is an empty list. List node names, or delete the line to allow all nodes.");
         return chosen;
     }
 
@@ -135,20 +135,20 @@ internal sealed partial class ConfigurationReader
     private string? ReadWith(MapBinder map, string self)
     {
         if (map.Find("with") is not YamlList) return ReadOthers(map, "with", self).FirstOrDefault();
-        map.Add("with", "is a list, not the name of one resource. Write one name; that resource may stand with the next.");
+        map.Add("with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
         return null;
     }
 
-    /// <summary>Names of other resources: a set, so that their order makes no difference.</summary>
+    /// <summary>Parses a list of references to other resources. The result is sorted, so the order in the file makes no difference.</summary>
     private List<string> ReadOthers(MapBinder map, string key, string self)
     {
-        const string Remedy = "Write a name from resources.";
+        const string Remedy = "Use a name from the resources section.";
         HashSet<string> others = new(StringComparer.Ordinal);
         foreach (var (name, at, path) in map.TextOrTexts(key, "the name of a resource", Remedy))
         {
-            if (!_resources.ContainsKey(name)) _mistakes.Add(at, path, () => $"is {Printable.Value(name)}, not a resource. {Meant(name, _resources.Keys.Where(each => each != self), Remedy)}");
-            else if (name == self) _mistakes.Add(at, path, () => $"is {name}, the resource itself. Name another one, or delete it.");
-            else if (!others.Add(name)) _mistakes.Add(at, path, () => $"is {name}, already in the list. Delete one of them.");
+            if (!_resources.ContainsKey(name)) _mistakes.Add(at, path, () => $"is {Printable.Value(name)}, which is not a configured resource. {Meant(name, _resources.Keys.Where(each => each != self), Remedy)}");
+            else if (name == self) _mistakes.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
+            else if (!others.Add(name)) _mistakes.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");
         }
         return [.. others.Order(StringComparer.Ordinal)];
     }

@@ -2,18 +2,18 @@ using Membership.Cpg;
 
 namespace Membership.Daemon.Configuration;
 
-// The telemetry section.
+// Parses the telemetry section.
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>Process groups that may be counted by name: each is a time series of its own.</summary>
+    /// <summary>The maximum number of process groups that get their own metrics. Each one adds a time series.</summary>
     public const int GroupsShownMax = 64;
 
-    /// <summary>Collectors take HTTP at this port, and gRPC at 4317.</summary>
+    /// <summary>The standard OTLP port for HTTP. The standard port for gRPC is 4317.</summary>
     private const int HttpCollectorPort = 4318;
 
     private TelemetryConfiguration ReadTelemetry(MapBinder file)
     {
-        const string Remedy = "Write for example telemetry: { otlp: \"http://127.0.0.1:4317\" }, or delete the line.";
+        const string Remedy = "Use a value such as telemetry: { otlp: \"http://127.0.0.1:4317\" }, or delete the line.";
         var fallback = TelemetryConfiguration.Default;
         if (file.Map("telemetry", Remedy, "otlp", "protocol", "interval", "traces", "groups") is not { } map) return fallback;
         var collector = ReadCollector(map);
@@ -27,29 +27,29 @@ internal sealed partial class ConfigurationReader
 
     private static Uri? ReadCollector(MapBinder map)
     {
-        const string Form = "the address of a collector";
-        const string Remedy = "Write for example http://127.0.0.1:4317.";
+        const string Form = "the URL of an OTLP collector";
+        const string Remedy = "Example: http://127.0.0.1:4317.";
         if (map.Text("otlp", Form, Remedy) is not { } text) return null;
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Query.Length > 0 || uri.Fragment.Length > 0
             || (uri.HostNameType == UriHostNameType.IPv4 && !text.Contains(uri.Host, StringComparison.Ordinal)))   // 010.0.0.1 would be 8.0.0.1
-            map.Add("otlp", $"is {Printable.Value(text)}, not {Form}. {Remedy}");
+            map.Add("otlp", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
         else if (uri.UserInfo.Length > 0)
-            map.Add("otlp", "has a user or password in it, which does not belong into this file. Let a collector on this machine add them.");
+            map.Add("otlp", "contains a user name or password, which must not be stored in this file. Use a local collector that adds the credentials.");
         else return uri;
         return null;
     }
 
     private List<string> ReadGroupsShown(MapBinder map)
     {
-        const string Remedy = "Write the name of a process group.";
+        const string Remedy = "Use the name of a process group.";
         List<string> names = [];
-        foreach (var (name, at, path) in map.Texts("groups", "Write a list of names, like groups: [orders].", "the name of a group", Remedy))
+        foreach (var (name, at, path) in map.Texts("groups", "Use a list of names, such as groups: [orders].", "the name of a group", Remedy))
         {
-            if (GroupName.Check(name) is { } wrong) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which cannot be the name of a group: {wrong}. {Remedy}");
-            else if (names.Contains(name)) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which is there already. Delete one of them.");
+            if (GroupName.Check(name) is { } wrong) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which is not a valid group name: {wrong}. {Remedy}");
+            else if (names.Contains(name)) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which is already in the list. Delete the duplicate.");
             else names.Add(name);
         }
-        if (names.Count > GroupsShownMax) map.Add("groups", $"has {names.Count} names, above {GroupsShownMax}. Name those that matter.");
+        if (names.Count > GroupsShownMax) map.Add("groups", $"has {names.Count} names, above the maximum of {GroupsShownMax}. List only the groups that you need to monitor.");
         return names;
     }
 }

@@ -4,21 +4,21 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>A file as far as it could be read: the configuration when nothing is wrong, and what the operator should know.</summary>
+/// <summary>The result of parsing a configuration file: its errors and warnings, and the configuration if there are no errors.</summary>
 internal sealed record ConfigurationResult(ClusterConfiguration? Configuration, IReadOnlyList<Mistake> Mistakes, IReadOnlyList<Mistake> Warnings);
 
-/// <summary>Binds the file to a <see cref="ClusterConfiguration"/>; reports all mistakes at once.</summary>
-/// <remarks>docs/operating/configuration.md documents each option: default, unit, range and what goes wrong at either end.</remarks>
+/// <summary>Parses and validates a configuration file into a <see cref="ClusterConfiguration"/>. Reports all errors in one pass.</summary>
+/// <remarks>docs/operating/configuration.md gives each option's default, unit and range, and the effects of setting it too low or too high.</remarks>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>A Unix socket's path has at most this many bytes (sun_path less its final zero).</summary>
+    /// <summary>The maximum length of a Unix socket path in bytes (sun_path minus the terminating zero).</summary>
     public const int SocketPathBytesMax = 107;
 
-    /// <summary>A full frame carries at least so many bytes, whatever path it has to fit.</summary>
-    /// <remarks>A member sends while at most half of the frames that may be in flight are; what it sends then in one visit must fit the other half, or members have to throw frames away.</remarks>
+    /// <summary>The minimum payload of a full frame in bytes, for any path MTU.</summary>
+    /// <remarks>A member sends only while at most half of the frame window is in flight. One token visit must fit into the other half, or members would have to drop frames.</remarks>
     private const int FrameBytesMin = 512;
 
-    /// <summary>What the links take in one batch.</summary>
+    /// <summary>The upper limit for <c>datagram_max</c>: the number of bytes that the link layer accepts in one batch.</summary>
     private const int DatagramBytesLimit = 65000;
 
     private static readonly string[] Keys =
@@ -37,20 +37,20 @@ internal sealed partial class ConfigurationReader
         _directory = Path.GetDirectoryName(_file) ?? "/";
     }
 
-    /// <summary>Reads and binds a file. <paramref name="self"/>: the node that has to be in it, or null to accept any.</summary>
-    /// <param name="agents">What the fence agents of this machine say of themselves; null: their parameters are taken as they are.</param>
+    /// <summary>Reads and parses a configuration file. If <paramref name="self"/> is not null, the file must contain a node with that name.</summary>
+    /// <param name="agents">The metadata of the locally installed fence agents, or null to skip the validation of agent parameters.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
     public static ConfigurationResult ReadFile(string file, string? self, IReadOnlyDictionary<string, AgentAnswer>? agents = null) => Read(file, YamlReader.ReadFile(file), self, agents);
 
-    /// <summary>Binds the bytes of a file that the operator calls <paramref name="file"/>.</summary>
+    /// <summary>Parses the contents of a configuration file. <paramref name="file"/> is the path as the operator gave it, and appears in error messages.</summary>
     public static ConfigurationResult Read(string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, AgentAnswer>? agents = null)
     {
         var mistakes = new MistakeList(file);
         return Read(file, MapBinder.OfFile(bytes, mistakes, "cluster: web", Keys), mistakes, self, agents);
     }
 
-    /// <summary>Binds what a file could have said.</summary>
+    /// <summary>Validates an already parsed YAML map as if it were the content of the given file.</summary>
     public static ConfigurationResult Read(string file, YamlMap content)
     {
         var mistakes = new MistakeList(file);
@@ -73,7 +73,7 @@ internal sealed partial class ConfigurationReader
         return new ClusterConfiguration
         {
             File = _file,
-            Cluster = ReadName(file, "cluster", "Name the cluster, for example cluster: web."),
+            Cluster = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
             KeyFile = ReadKeyFile(file),
             Timing = timing,
             LinkPolicy = file.Choice("link_policy", LinkPolicy.Passive, ("passive", LinkPolicy.Passive), ("active", LinkPolicy.Active), ("round-robin", LinkPolicy.RoundRobin)),
@@ -94,18 +94,18 @@ internal sealed partial class ConfigurationReader
     {
         map.Require(key, remedy);
         if (map.Text(key, NameForm, remedy) is not { } text) return "";
-        if (!IsName(text)) map.Add(key, $"is {Printable.Value(text)}, not {NameForm}. {remedy}");
+        if (!IsName(text)) map.Add(key, $"is {Printable.Value(text)}, but must be {NameForm}. {remedy}");
         return text;
     }
 
-    internal const string NameForm = "1 to 63 letters, digits, dots, dashes or underscores that begin with a letter or digit";
+    internal const string NameForm = "1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit";
 
     internal static bool IsName(string text) =>
         text.Length is >= 1 and <= 63 && char.IsAsciiLetterOrDigit(text[0]) && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
     private string ReadKeyFile(MapBinder file)
     {
-        const string Remedy = "Name the file with the cluster's keys, relative to this file, for example key_file: web.key.";
+        const string Remedy = "Set it to the path of the cluster's key file, relative to the configuration file, such as key_file: web.key.";
         file.Require("key_file", Remedy);
         return file.File("key_file", _directory, Remedy) ?? "";
     }
@@ -114,7 +114,7 @@ internal sealed partial class ConfigurationReader
     {
         if (file.Find("timing") is not YamlMap)
             return file.Choice("timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan), ("wan", TimingConfiguration.Wan));
-        var map = file.Map("timing", "", "token", "consensus", "link_down")!;   // a map, as just seen
+        var map = file.Map("timing", "", "token", "consensus", "link_down")!;   // the check above ensures that timing is a map
         var before = _mistakes.Mistakes.Count;
         var token = map.Duration("token", TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(60), TimingConfiguration.Lan.Token);
         var consensus = map.Duration("consensus", TimeSpan.FromMilliseconds(60), TimeSpan.FromSeconds(120), token * 1.2);
@@ -129,10 +129,10 @@ internal sealed partial class ConfigurationReader
 
     private static int[] ReadPriorities(MapBinder file, int linkCount)
     {
-        var items = file.List("link_priorities", "Write one number per link, like [2, 1].");
+        var items = file.List("link_priorities", "List one number per link, such as [2, 1].");
         int[] priorities = [.. items.Select((item, i) => (int)file.Number(item, $"link_priorities[{i}]", 0, 255, 1))];
         if (priorities.Length != 0 && priorities.Length != linkCount)
-            file.Add("link_priorities", $"is a list of {priorities.Length}, not of {linkCount}, the number of links. Write one number per link, A first.");
+            file.Add("link_priorities", $"has length {priorities.Length}, but the number of links is {linkCount}. List one number per link, starting with link A.");
         return priorities;
     }
 
@@ -140,7 +140,7 @@ internal sealed partial class ConfigurationReader
     {
         var fallback = new Totem.TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) };
         var defaults = new RingConfiguration(fallback.MessageBytesMax, fallback.QueueBytesMax, fallback.WindowBytes, fallback.VisitBytes, fallback.PostTokenBytes, fallback.WindowFrames);
-        if (file.Map("ring", "Write for example ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit", "post_token", "window_frames") is not { } map) return defaults;
+        if (file.Map("ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit", "post_token", "window_frames") is not { } map) return defaults;
         var before = _mistakes.Mistakes.Count;
         var ring = new RingConfiguration(
             (int)map.Size("message_max", 1024, 16 << 20, defaults.MessageBytesMax),
@@ -157,23 +157,23 @@ internal sealed partial class ConfigurationReader
         if (ring.QueueBytesMax < ring.MessageBytesMax)
             map.Add("queue", $"is {Units.Text(ring.QueueBytesMax)}, below message_max ({Units.Text(ring.MessageBytesMax)}). Raise it, or lower message_max.");
         if ((ring.WindowFrames & (ring.WindowFrames - 1)) != 0)
-            map.Add("window_frames", $"is {ring.WindowFrames}, not a power of two. Write for example 16384.");
+            map.Add("window_frames", $"is {ring.WindowFrames}, but must be a power of two. Example: 16384.");
         else if (ring.VisitBytes / FrameBytesMin > ring.WindowFrames / 2)
-            map.Add("window_frames", $"is {ring.WindowFrames}, half of which one visit of {Units.Text(ring.VisitBytes)} may exceed. Write at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, or lower visit.");
+            map.Add("window_frames", $"is {ring.WindowFrames}, which is too small: one token visit of {Units.Text(ring.VisitBytes)} could fill more than half of the window. Use at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, or lower visit.");
         return ring;
     }
 
     private ApiConfiguration ReadApi(MapBinder file)
     {
-        const string Remedy = "Write for example api: { socket: /run/membership/api.sock }, or delete the line.";
+        const string Remedy = "Use a value such as api: { socket: /run/membership/api.sock }, or delete the line.";
         if (file.Map("api", Remedy, "socket", "tcp", "tls", "roles", "page", "page_shows", "page_hosts") is not { } map)
             return new ApiConfiguration(null, null, null) { Tls = ReadTls(null), Roles = [] };
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
-        var page = map.Text("page", "an address and port", "Write for example 127.0.0.1:7800.");
+        var page = map.Text("page", "an address and port", "Example: 127.0.0.1:7800.");
         IPEndPoint? at = null;
-        if (page is not null && !(Units.TryEndPoint(page, out at) && at.Port != 0)) map.Add("page", $"is {Printable.Value(page)}, not an address and port. Write for example 127.0.0.1:7800.");
+        if (page is not null && !(Units.TryEndPoint(page, out at) && at.Port != 0)) map.Add("page", $"is {Printable.Value(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
-            map.Warn("page", $"is {at}, not a loopback address: whoever reaches it may read metrics and health. Write 127.0.0.1:{at.Port}, or see to it that only a management network does.");
+            map.Warn("page", $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
         var shows = map.Choice("page_shows", PageShows.Nothing, ("nothing", PageShows.Nothing), ("names", PageShows.Names), ("reasons", PageShows.Reasons));
         return new ApiConfiguration(socket, tcp, at)
         {

@@ -3,8 +3,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>The configuration that the daemon works with now.</summary>
-/// <remarks>Read on any thread; replaced as a whole, on the ring thread, so that what the ring reports is described with the nodes it is about.</remarks>
+/// <summary>Holds the configuration that the daemon currently uses.</summary>
+/// <remarks>May be read on any thread. The value is replaced atomically on the ring thread, so each ring event is described with the node list that it refers to.</remarks>
 internal sealed class CurrentConfiguration
 {
     private readonly ConcurrentDictionary<NodeId, string> _names = [];
@@ -16,7 +16,7 @@ internal sealed class CurrentConfiguration
         Remember(start);
     }
 
-    /// <summary>It. Whoever needs two things of it that belong together reads this once.</summary>
+    /// <summary>The current configuration. To get several consistent values, read this property once and keep the result.</summary>
     public ClusterConfiguration Value
     {
         get => Volatile.Read(ref _value);
@@ -27,10 +27,10 @@ internal sealed class CurrentConfiguration
         }
     }
 
-    /// <summary>The name of a node, also of one that was configured before: older views and verdicts still speak of it. Null: it never was.</summary>
+    /// <summary>Returns the name of a current or former node, because older views and quorum states may refer to removed nodes. Returns null if the node was never configured.</summary>
     public string? NameOf(NodeId node) => _names.GetValueOrDefault(node);
 
-    /// <summary>The same for a sentence, which needs one in any case.</summary>
+    /// <summary>Returns the name of a node for use in messages, or <c>node-ID</c> if the node was never configured.</summary>
     public string NameOrNumberOf(NodeId node) => NameOf(node) ?? $"node-{node}";
 
     private void Remember(ClusterConfiguration configuration)

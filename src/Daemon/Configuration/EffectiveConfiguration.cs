@@ -8,12 +8,12 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What a configuration comes to, with the timers derived from it: what <c>mbr config show --effective</c> prints.</summary>
+/// <summary>Formats the effective configuration, including defaults and derived timers, for <c>mbr config show --effective</c>.</summary>
 internal static class EffectiveConfiguration
 {
     private static readonly JsonSerializerOptions Relaxed = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Every value, in a fixed order.</summary>
+    /// <summary>Lists all effective settings in a fixed order.</summary>
     public static IEnumerable<Value> Values(ClusterConfiguration c)
     {
         yield return Word("cluster", c.Cluster);
@@ -97,7 +97,7 @@ internal static class EffectiveConfiguration
     private static string TieBreaker(ClusterConfiguration c, TieBreakerKind kind, IReadOnlyList<Links.NodeId> nodes) =>
         kind == TieBreakerKind.List ? string.Join(",", nodes.Select(c.NameOf)) : Describe.Word(kind);
 
-    /// <summary>One <c>name = value</c> a line, then the nodes and the resources.</summary>
+    /// <summary>Formats the configuration as one <c>name = value</c> line per setting, followed by the nodes and the resources.</summary>
     public static string Text(ClusterConfiguration configuration)
     {
         var text = new StringBuilder();
@@ -111,9 +111,9 @@ internal static class EffectiveConfiguration
     private static string Power(NodeConfiguration node) =>
         (node.Fence.Count == 0 ? "" : $" fence {EffectiveFence.Text(node)}") + (node.Watchdog is null ? "" : $" watchdog {EffectiveFence.WatchdogText(node)}");
 
-    /// <summary>What a check found, as one JSON object: durations in milliseconds and sizes in bytes, as their names say.</summary>
-    /// <param name="self">The node that this machine is; null: none.</param>
-    /// <param name="effective">Adds the effective values, where the configuration is valid.</param>
+    /// <summary>Formats the result of a configuration check as a JSON object. Durations are in milliseconds and sizes in bytes, as the key suffixes indicate.</summary>
+    /// <param name="self">The name of the local node, or null if this host is not one of the nodes.</param>
+    /// <param name="effective">True to include the effective values if the configuration is valid.</param>
     public static string Json(string file, ConfigurationResult result, string? self, bool effective)
     {
         var json = new JsonObject
@@ -165,9 +165,9 @@ internal static class EffectiveConfiguration
 
     private static Value Size(string name, long value) => new(name, Units.Text(value), new($"{name}_bytes", value));
 
-    /// <summary>A value that applies.</summary>
-    /// <param name="Name">As the file calls it, with the sections it stands in.</param>
-    /// <param name="Text">As the file would have it.</param>
-    /// <param name="Json">Its name and value in JSON.</param>
+    /// <summary>One effective setting.</summary>
+    /// <param name="Name">The full configuration key, including its sections.</param>
+    /// <param name="Text">The value in configuration file syntax.</param>
+    /// <param name="Json">The setting as a JSON key and value.</param>
     public readonly record struct Value(string Name, string Text, KeyValuePair<string, JsonNode?> Json);
 }

@@ -2,18 +2,18 @@ using System.Text.Json.Nodes;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>How the power of one machine is cut, as the configuration comes to. Shows no secret that stands in it.</summary>
+/// <summary>Formats a node's effective fence devices and watchdog. The values of secret parameters are hidden.</summary>
 internal static class EffectiveFence
 {
     private const string Hidden = "(hidden)";
 
-    /// <summary>In one line, devices of a level joined by +, levels by "else"; none: there are no devices.</summary>
+    /// <summary>Formats the fence devices as one line, joining the devices of a level with + and the levels with "else". Returns "none" if there are no devices.</summary>
     public static string Text(NodeConfiguration node) => node.Fence.Count == 0 ? "none" : string.Join(" else ", node.Fence.Select(static level => string.Join(" + ", level.Select(Text))));
 
-    /// <summary>The watchdog in one line; none: there is none.</summary>
+    /// <summary>Formats the watchdog as one line. Returns "none" if there is no watchdog.</summary>
     public static string WatchdogText(NodeConfiguration node) => node.Watchdog is { } watchdog ? $"{Printable.Text(watchdog.Device)}{(watchdog.IsTrusted ? " trusted" : "")}" : "none";
 
-    /// <summary>The levels as JSON.</summary>
+    /// <summary>Returns the fencing levels as JSON.</summary>
     public static JsonArray Json(NodeConfiguration node) => new([.. node.Fence.Select(static level => new JsonArray([.. level.Select(static device => new JsonObject
     {
         ["agent"] = device.Agent,
@@ -25,7 +25,7 @@ internal static class EffectiveFence
         ["after"] = device.StaysOff ? "off" : "on",
     })]))]);
 
-    /// <summary>The watchdog as JSON; null: there is none.</summary>
+    /// <summary>Returns the watchdog as JSON, or null if there is no watchdog.</summary>
     public static JsonObject? WatchdogJson(NodeConfiguration node) => node.Watchdog is { } watchdog ? new JsonObject { ["device"] = watchdog.Device, ["trusted"] = watchdog.IsTrusted } : null;
 
     private static string Text(FenceDevice device)

@@ -6,10 +6,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What one resource of the configuration comes to, nodes by their names.</summary>
+/// <summary>Formats the effective settings of a resource, with node names instead of ids.</summary>
 internal static class EffectiveResource
 {
-    /// <summary>One line in the words of the file: relations and nodes only where they are set, the settings of its type last.</summary>
+    /// <summary>Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific settings come last.</summary>
     public static string Text(ClusterConfiguration configuration, ResourceSpec resource)
     {
         var text = new StringBuilder(resource.Type);
@@ -31,7 +31,7 @@ internal static class EffectiveResource
         }
     }
 
-    /// <summary>Every value as JSON; what is not set is null or empty.</summary>
+    /// <summary>Returns all settings of a resource as JSON. Unset values are null or empty.</summary>
     public static JsonObject Json(ClusterConfiguration configuration, ResourceSpec resource) => new()
     {
         ["name"] = resource.Name,

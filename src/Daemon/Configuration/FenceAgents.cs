@@ -1,9 +1,9 @@
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What the fence agents of Debian do to a machine. Only one that cuts its power can say that the machine is off.</summary>
+/// <summary>Classifies the fence agents that Debian ships. Only an agent that cuts a node's power can confirm that the node is off.</summary>
 internal static class FenceAgents
 {
-    /// <summary>Those that cut the power, or end a virtual machine from outside of it.</summary>
+    /// <summary>The agents that cut the power, or that stop a virtual machine from outside.</summary>
     private static readonly HashSet<string> PowerAgents = new(StringComparer.Ordinal)
     {
         "fence_aliyun", "fence_alom", "fence_amt", "fence_amt_ws", "fence_apc", "fence_apc_snmp", "fence_aws", "fence_azure_arm", "fence_bladecenter", "fence_cdu", "fence_cisco_ucs", "fence_cyberpower_ssh",
@@ -16,36 +16,36 @@ internal static class FenceAgents
 
     private static readonly Dictionary<string, string> OtherAgents = new (string Agents, string Does)[]
     {
-        ("fence_scsi fence_mpath", "it takes away disks, and the machine goes on with all else"),
-        ("fence_brocade fence_cisco_mds fence_ifmib fence_sanbox2", "it closes a port of a switch, and the machine goes on behind it"),
-        ("fence_ovh fence_rcd_serial", "it starts the machine anew and cannot say that it is off"),
-        ("fence_sbd", "it asks the machine over a shared disk to reset itself. For that there is watchdog: of the node"),
-        ("fence_watchdog", "it waits until the machine has reset itself. For that there is watchdog: of the node"),
-        ("fence_kdump", "it only hears that the machine writes down its crash"),
-        ("fence_heuristics_ping fence_crosslink", "it only says whether another agent may act"),
-        ("fence_compute fence_evacuate", "it starts virtual machines elsewhere"),
-        ("fence_ack_manual", "it waits for a person. For that there is mbr node confirm-down"),
-        ("fence_skalar", "it says off also of a machine whose host it cannot reach, and which may run on there"),
-        ("fence_dummy", "it only pretends to do anything"),
+        ("fence_scsi fence_mpath", "it only revokes disk access, and the node keeps running"),
+        ("fence_brocade fence_cisco_mds fence_ifmib fence_sanbox2", "it only disables a switch port, and the node keeps running"),
+        ("fence_ovh fence_rcd_serial", "it reboots the node and cannot confirm that the node is off"),
+        ("fence_sbd", "it uses a shared disk to ask the node to reset itself. For self-fencing, configure watchdog: for the node"),
+        ("fence_watchdog", "it only waits for the node to reset itself. For self-fencing, configure watchdog: for the node"),
+        ("fence_kdump", "it only detects that the node is writing a crash dump"),
+        ("fence_heuristics_ping fence_crosslink", "it only decides whether another agent may act"),
+        ("fence_compute fence_evacuate", "it only restarts virtual machines elsewhere"),
+        ("fence_ack_manual", "it waits for manual confirmation, which mbr node confirm-down provides"),
+        ("fence_skalar", "it also reports off when it cannot reach the host, where the virtual machine may still be running"),
+        ("fence_dummy", "it only simulates fencing"),
     }.SelectMany(static each => each.Agents.Split(' ').Select(agent => (agent, each.Does))).ToDictionary(static each => each.agent, static each => each.Does, StringComparer.Ordinal);
 
-    /// <summary>Is it one that is known to cut the power?</summary>
-    /// <param name="agent">Its name, or its path.</param>
+    /// <summary>Returns true if the agent is known to cut a node's power.</summary>
+    /// <param name="agent">The agent's name or path.</param>
     public static bool CutsPower(string agent) => PowerAgents.Contains(Path.GetFileName(agent));
 
-    /// <summary>What it does instead of cutting the power, or of saying whether it is cut; null: it does both, or nobody here knows.</summary>
+    /// <summary>Describes why a known agent cannot cut the power or cannot confirm it. Returns null for a power fencing agent or an unknown agent.</summary>
     public static string? DoesInstead(string agent) => OtherAgents.GetValueOrDefault(Path.GetFileName(agent));
 
-    /// <summary>All that cut the power, for whoever mistyped one.</summary>
+    /// <summary>The names of all known power fencing agents, used to suggest a correction for a mistyped name.</summary>
     public static IEnumerable<string> Names => PowerAgents;
 
-    /// <summary>The canonical spelling of a parameter name: agents take dashes and underscores as the same.</summary>
+    /// <summary>Returns the canonical spelling of a parameter name. Agents treat dashes and underscores as equal.</summary>
     public static string Normalize(string parameter) => parameter.Replace('-', '_');
 
-    /// <summary>Whether two names mean the same parameter to an agent.</summary>
+    /// <summary>Returns true if an agent treats the two names as the same parameter.</summary>
     public static bool IsSameParameter(string one, string other) => Normalize(one) == Normalize(other);
 
-    /// <summary>Whether the value of a parameter must never be shown.</summary>
+    /// <summary>Returns true if the parameter's value is a secret and must never be displayed.</summary>
     public static bool IsSecret(string parameter) =>
         SecretParameters.Any(word => Normalize(parameter).EndsWith(word, StringComparison.OrdinalIgnoreCase));
 
@@ -58,7 +58,7 @@ internal static class FenceAgents
     /// <summary>The parameter in which most agents take their secret.</summary>
     public const string Password = "password";
 
-    /// <summary>The parameter that <c>secret_file</c> stands for with this agent.</summary>
+    /// <summary>Returns the agent parameter that receives the content of <c>secret_file</c>.</summary>
     public static string MainSecret(string agent) => Path.GetFileName(agent) switch
     {
         "fence_aws" or "fence_aliyun" => "secret_key",
@@ -67,7 +67,7 @@ internal static class FenceAgents
         _ => Password,
     };
 
-    /// <summary>When a parameter makes an agent report "off" for a node that may still run; null for a harmless parameter.</summary>
+    /// <summary>Describes the case in which a parameter makes an agent report "off" for a node that may still be running. Returns null for a harmless parameter.</summary>
     public static string? FalseOffCase(string parameter) => Normalize(parameter) switch
     {
         "missing_as_off" => "when the plug is mistyped or missing",
@@ -75,6 +75,6 @@ internal static class FenceAgents
         _ => null,
     };
 
-    /// <summary>Debian's package with an agent.</summary>
+    /// <summary>Returns the name of the Debian package that contains an agent.</summary>
     public static string PackageOf(string agent) => agent is "fence_virt" or "fence_xvm" ? "fence-virt" : "fence-agents";
 }

@@ -2,41 +2,41 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What can be wrong with a fence device in a configuration that the daemon accepts.</summary>
+/// <summary>The kinds of risk that a fence device can have in a configuration that the daemon accepts.</summary>
 internal enum FenceRisk
 {
-    /// <summary>Its <c>off_within</c> may be too short.</summary>
+    /// <summary>The device's <c>off_within</c> may be too short.</summary>
     Timeout,
 
-    /// <summary>A parameter makes its agent report "off" for a running node.</summary>
+    /// <summary>A parameter makes the agent report "off" for a running node.</summary>
     FalseOff,
 
-    /// <summary>Another node has the same device.</summary>
+    /// <summary>The same device is configured for another node.</summary>
     Shared,
 
     /// <summary>A secret is in a configuration file that other users can read.</summary>
     ExposedSecret,
 
-    /// <summary>Its <c>after</c> is overridden by that of another device.</summary>
+    /// <summary>The device's <c>after</c> setting is overridden by that of another device.</summary>
     After,
 }
 
-/// <summary>One objection to one fence device. The texts hold no address and no secret.</summary>
-/// <param name="Text">A predicate whose subject is the device, without a full stop.</param>
-/// <param name="Remedy">What to change, in full sentences.</param>
+/// <summary>A risk found in the configuration of one fence device. The texts contain no addresses or secrets.</summary>
+/// <param name="Text">The description, as a sentence predicate whose subject is the device, without a full stop.</param>
+/// <param name="Remedy">The recommended change, in full sentences.</param>
 internal sealed record FenceFinding(FenceRisk Risk, NodeConfiguration Node, FenceDevice Device, string Text, string Remedy)
 {
-    /// <summary>As <c>config check</c> prints it.</summary>
+    /// <summary>Converts the finding to the form that <c>config check</c> prints.</summary>
     public Mistake In(string file) => new(file, Device.Source.Line, Device.Source.Column, Device.Source.Path, $"{Text}. {Remedy}");
 }
 
-/// <summary>Reviews the fence devices for <c>config check</c> and for the status. No finding stops a start or a reload.</summary>
+/// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start or a reload.</summary>
 internal static class FenceReview
 {
-    /// <summary>All findings. A pure function.</summary>
-    /// <param name="configuration">Has the devices.</param>
-    /// <param name="agents">The answers of the agents; an agent without an entry has not answered yet.</param>
-    /// <param name="isFileExposed">Users other than its owner may read the configuration file.</param>
+    /// <summary>Returns the findings for all fence devices. Has no side effects.</summary>
+    /// <param name="configuration">The configuration that defines the devices.</param>
+    /// <param name="agents">The metadata query results by agent. An agent without an entry has not responded yet.</param>
+    /// <param name="isFileExposed">True if users other than its owner can read the configuration file.</param>
     public static IEnumerable<FenceFinding> Of(
         ClusterConfiguration configuration, IReadOnlyDictionary<string, AgentAnswer> agents, bool isFileExposed)
     {
@@ -56,7 +56,7 @@ internal static class FenceReview
         foreach (var (node, device, others) in SharedDevices.Find(configuration.Nodes)) yield return Shared(node, device, others);
     }
 
-    /// <summary>Whether users other than its owner may read a file; false where that cannot be found out.</summary>
+    /// <summary>Returns true if users other than its owner can read the file, and false if they cannot or the mode is unknown.</summary>
     public static bool IsExposed(string file)
     {
         try
@@ -65,11 +65,11 @@ internal static class FenceReview
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            return false;   // a configuration file that cannot be read is reported as such
+            return false;   // an unreadable configuration file is reported separately
         }
     }
 
-    /// <summary>The sentence that names the value to set.</summary>
+    /// <summary>Returns the remedy text that recommends a value for <c>off_within</c>.</summary>
     public static string TimeoutRemedy(PowerOffTime time) => time.Minimum > PowerOffTime.OffWithinMax
         ? $"Set off_within: {Seconds(PowerOffTime.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
         : $"Set off_within: {Seconds(new[] { time.Recommended, PowerOffTime.OffWithinMax }.Min())} for this device.";
@@ -79,15 +79,15 @@ internal static class FenceReview
     {
         var outlets = level.Count(other => Address(other) == Address(device));   // the keeper switches these one after the other
         var agent = Printable.Text(Path.GetFileName(device.Agent));
-        var harm = isPair ? "both nodes could power each other off" : "fencing that succeeds could be recorded as failed";
+        var harm = isPair ? "both nodes could power each other off" : "successful fencing could be recorded as failed";
         if (PowerOffTime.Of(device, metadata)?.Times(outlets) is { } time)
         {
-            var text = $"may take {Seconds(time.Switch)} to cut the power, by power_timeout and power_wait of {agent}. "
+            var text = $"may take {Seconds(time.Switch)} to cut the power, according to power_timeout and power_wait of {agent}. "
                 + $"Its limit of {Units.Text(device.OffWithin)} is too short for that and the status queries: {harm}";
             return device.OffWithin < time.Minimum ? new FenceFinding(FenceRisk.Timeout, node, device, text, TimeoutRemedy(time)) : null;
         }
 
-        // Only a pair depends on the bound for its safety. An operator who has set off_within has stated that bound.
+        // Only a two-node cluster without a witness depends on this bound for safety. An explicit off_within is the operator's statement of the bound.
         if (!isPair || device.HasOffWithin) return null;
         return new FenceFinding(
             FenceRisk.Timeout, node, device,
@@ -103,22 +103,22 @@ internal static class FenceReview
         where when is not null
         select new FenceFinding(
             FenceRisk.FalseOff, node, device, $"has the parameter {name}, which makes the agent report \"off\" {when}",
-            "Delete it. Until then it is left out of status queries.");
+            "Delete the parameter. Until then, it is omitted from status queries.");
 
     private static FenceFinding? ExposedSecrets(NodeConfiguration node, FenceDevice device)
     {
         string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret).Select(static name => Printable.Text(name))];
         return names.Length == 0 ? null : new FenceFinding(
             FenceRisk.ExposedSecret, node, device, $"has the secret {Names.Of(names)} in a configuration file that other users can read",
-            "Write each secret alone into a file of mode 0600, and name it: "
+            "Put each secret in its own file with mode 0600 and refer to it: "
             + $"secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
     }
 
     private static FenceFinding? After(NodeConfiguration node) =>
         node.StaysOff && node.Fence.FirstOrDefault(static level => !level.Any(static device => device.StaysOff)) is [var device, ..]
             ? new FenceFinding(
-                FenceRisk.After, node, device, "also leaves its node off, because after: off of another level applies to the whole node",
-                "Write after: off on every level, or on none.")
+                FenceRisk.After, node, device, "also leaves its node powered off, because after: off on another level applies to the whole node",
+                "Set after: off on every level, or on none.")
             : null;
 
     private static FenceFinding Shared(NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(

@@ -6,21 +6,21 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>The cluster's keys: one a line, <c>id active|accepted base64(32 bytes)</c>; <c>#</c> begins a comment.</summary>
-/// <remarks>Messages name line and key id, never a character of a secret.</remarks>
+/// <summary>Parses the cluster's key file. Each line has the form <c>id active|accepted base64(32 bytes)</c>, and <c>#</c> starts a comment.</summary>
+/// <remarks>Error messages give the line and key id, and never include any part of a secret.</remarks>
 internal static class KeyFile
 {
-    /// <summary>A longer file is refused.</summary>
+    /// <summary>The maximum size of the key file in bytes.</summary>
     public const int FileBytesMax = 64 * 1024;
 
-    /// <summary>Key ids are one byte on the wire, 0 is none.</summary>
+    /// <summary>The highest key id. An id is one byte on the wire, and 0 means no key.</summary>
     private const int IdMax = 255;
 
     private const int SecretBytes = 32;
-    private const string LineForm = "not \"id active|accepted base64\"";
+    private const string LineForm = "but must have the form \"id active|accepted base64\"";
 
-    /// <summary>Checks owner and mode, reads and checks the keys.</summary>
-    /// <returns>The keys, or none after mistakes; every mistake ends with its remedy.</returns>
+    /// <summary>Checks the file's owner and mode, then reads and validates the keys.</summary>
+    /// <returns>The keys, or an empty list if there are errors. Every error message ends with its remedy.</returns>
     public static IReadOnlyList<ClusterKey> Read(string path, MistakeList mistakes)
     {
         byte[] bytes;
@@ -36,20 +36,20 @@ internal static class KeyFile
             var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             if (length > FileBytesMax)
             {
-                mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has more than {FileBytesMax} bytes. Is it a key file?"));
+                mistakes.Add(new Mistake(path, 0, 0, "", $"the key file is larger than {FileBytesMax} bytes. Check that the path points to a key file."));
                 return [];
             }
             bytes = bytes[..length];
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file does not exist. Copy it from another node, or make the cluster's first key:\n" +
+            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file does not exist. Copy it from another node, or create the cluster's first key:\n" +
                 $"  (umask 077; echo \"1 active $(head -c {SecretBytes} /dev/urandom | base64)\" > {path})"));
             return [];
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file cannot be read: {failed.Message} It is closed to others on purpose: look as the user that the daemon runs as, or as root."));
+            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
             return [];
         }
         var keys = Parse(path, bytes, mistakes);
@@ -57,10 +57,10 @@ internal static class KeyFile
         return mistakes.IsEmpty ? keys : [];
     }
 
-    /// <summary>The keys of a file's bytes.</summary>
+    /// <summary>Parses and validates the contents of a key file.</summary>
     public static IReadOnlyList<ClusterKey> Parse(string path, ReadOnlySpan<byte> bytes, MistakeList mistakes)
     {
-        if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];   // some editors write it
+        if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];   // some editors write a byte order mark
         List<ClusterKey> keys = [];
         Span<byte> secret = stackalloc byte[SecretBytes];
         var line = 0;
@@ -80,15 +80,15 @@ internal static class KeyFile
         CryptographicOperations.ZeroMemory(secret);
         if (!mistakes.IsEmpty) return [];
         if (keys.Count > ClusterKey.Max)
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {keys.Count} keys, above {ClusterKey.Max}. Delete the oldest that are accepted."));
+            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.Max}. Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
         if (active != 1)
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {active} active keys, not exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key active, the others accepted."
+            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
                 .Replace(": .", ".", StringComparison.Ordinal)));
         return mistakes.IsEmpty ? keys : [];
     }
 
-    // Allocates nothing: a file of nonsense has a line in two bytes. The number is the key's id, or how many words there are where that is wrong.
+    // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that count is wrong.
     private static WrongLine ParseLine(ReadOnlySpan<byte> text, out int number, Span<byte> secret)
     {
         Span<Range> words = stackalloc Range[4];
@@ -102,7 +102,7 @@ internal static class KeyFile
         return IsWeak(secret) ? WrongLine.Weak : WrongLine.None;
     }
 
-    // Of a line that ParseLine has found right.
+    // Requires a line that ParseLine has accepted.
     private static bool IsActive(ReadOnlySpan<byte> text)
     {
         Span<Range> words = stackalloc Range[4];
@@ -123,14 +123,14 @@ internal static class KeyFile
 
     private static string Sentence(WrongLine wrong, int number) => wrong switch
     {
-        WrongLine.Words => $"the line has {Counted.Of(number, "word")}, {LineForm}. Write three words.",
-        WrongLine.Id => $"the first word is not a key id from 1 to {IdMax}. Begin the line with the key's number.",
-        WrongLine.State => $"the second word of key {number} is neither active nor accepted. Write one of them.",
-        WrongLine.Secret => $"the secret of key {number} is not base64 of {SecretBytes} bytes (44 characters). Draw one: head -c {SecretBytes} /dev/urandom | base64",
-        WrongLine.Weak => $"the secret of key {number} is not random. Draw one: head -c {SecretBytes} /dev/urandom | base64",
-        WrongLine.IdTwice => $"key id {number} is there twice. Give each key its own id.",
-        WrongLine.SecretTwice => $"key {number} has the secret of another key. Draw a new one: head -c {SecretBytes} /dev/urandom | base64",
-        _ => throw new UnreachableException($"a line is wrong by {wrong}"),
+        WrongLine.Words => $"the line has {Counted.Of(number, "field")}, {LineForm}. Use exactly three fields.",
+        WrongLine.Id => $"the first field is not a key id from 1 to {IdMax}. Start the line with the key id.",
+        WrongLine.State => $"the second field of key {number} is invalid. Use active or accepted.",
+        WrongLine.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
+        WrongLine.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
+        WrongLine.IdTwice => $"key id {number} is used twice. Give each key a unique id.",
+        WrongLine.SecretTwice => $"key {number} has the same secret as another key. Generate a new secret with: head -c {SecretBytes} /dev/urandom | base64",
+        _ => throw new UnreachableException($"unexpected key line error {wrong}"),
     };
 
     private static int SplitWords(ReadOnlySpan<byte> text, Span<Range> words)
@@ -146,7 +146,7 @@ internal static class KeyFile
         return count;
     }
 
-    /// <summary>Secrets nobody drew: one byte repeated, counting bytes, or printable text only.</summary>
+    /// <summary>Detects secrets that are clearly not random: a repeated byte, an arithmetic sequence, or only printable text.</summary>
     private static bool IsWeak(ReadOnlySpan<byte> secret)
     {
         var step = (byte)(secret[1] - secret[0]);
@@ -155,7 +155,7 @@ internal static class KeyFile
         return even || !secret.ContainsAnyExceptInRange((byte)' ', (byte)'~');
     }
 
-    /// <summary>Why a line is no key of this file.</summary>
+    /// <summary>The reasons for rejecting a line of the key file.</summary>
     private enum WrongLine
     {
         None,

@@ -2,61 +2,61 @@ using System.Globalization;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Reads the keys of one map by the types of the fields they are for, and reports every key that is unknown or there twice.</summary>
-/// <remarks>Each reader returns the fallback after a mistake, so that the rest of the file is still checked.</remarks>
+/// <summary>Reads the values of one YAML map as typed settings, and reports every unknown or duplicate key.</summary>
+/// <remarks>After an error, each method returns its fallback value, so that the rest of the file is still validated.</remarks>
 internal sealed class MapBinder
 {
     private readonly MistakeList _mistakes;
     private readonly YamlMap _map;
     private readonly Dictionary<string, YamlNode> _values = new(StringComparer.Ordinal);
 
-    /// <param name="path">Of the map; empty for the file.</param>
-    /// <param name="known">Every key this map may have.</param>
+    /// <param name="path">The key path of the map; empty for the top level.</param>
+    /// <param name="known">All keys that are allowed in this map.</param>
     public MapBinder(YamlMap map, string path, MistakeList mistakes, params string[] known)
     {
         _map = map;
         _mistakes = mistakes;
         Path = path;
-        string[]? missing = null;   // what an unknown key may have been meant for
+        string[]? missing = null;   // the allowed keys that are absent: candidates for a mistyped key
         foreach (var (key, value) in map.Entries)
         {
             if (!known.Contains(key.Text)) ReportUnknown(key, known, missing ??= [.. known.Except(map.Entries.Select(entry => entry.Key.Text))]);
             else if (!_values.TryAdd(key.Text, value))
-                mistakes.Add(key, PathOf(key.Text), $"is there twice, first in line {_values[key.Text].Line}. Delete one of them.");
+                mistakes.Add(key, PathOf(key.Text), $"is defined twice, first on line {_values[key.Text].Line}. Delete one of them.");
         }
     }
 
-    /// <summary>The map that a file is; null after adding why it is none.</summary>
-    /// <param name="bytes">Of the file.</param>
-    /// <param name="beginning">A line that such a file may begin with.</param>
-    /// <param name="known">Every key it may have.</param>
+    /// <summary>Parses a file and returns a binder for its top-level map. Reports an error and returns null if the file is not a YAML map.</summary>
+    /// <param name="bytes">The contents of the file.</param>
+    /// <param name="beginning">An example of a valid first line, for the error message.</param>
+    /// <param name="known">All keys that are allowed at the top level.</param>
     public static MapBinder? OfFile(ReadOnlySpan<byte> bytes, MistakeList mistakes, string beginning, params string[] known)
     {
         var root = YamlReader.Read(bytes, mistakes);
         if (root is YamlMap map) return new MapBinder(map, "", mistakes, known);
-        if (root is not null) mistakes.Add(root, "", $"the file is {root.Kind}, not a map. It begins with a line like {beginning}.");
+        if (root is not null) mistakes.Add(root, "", $"the file is {root.Kind}, but must be a map. Start it with a line such as {beginning}.");
         return null;
     }
 
-    /// <summary>Where the map stands in the file.</summary>
+    /// <summary>The key path of this map in the file.</summary>
     public string Path { get; }
 
-    /// <summary>The path of one of its keys.</summary>
+    /// <summary>Returns the full path of a key in this map.</summary>
     public string PathOf(string key) => Path.Length == 0 ? Printable.Text(key) : $"{Path}.{Printable.Text(key)}";
 
-    /// <summary>What stands behind a key, or null.</summary>
+    /// <summary>Returns the value of a key, or null if the key is absent.</summary>
     public YamlNode? Find(string key) => _values.GetValueOrDefault(key);
 
-    /// <summary>The place of a key's value, or of the map while it has no such key.</summary>
+    /// <summary>Returns the source location for errors about a key: its value, or this map if the key is absent.</summary>
     public YamlNode At(string key) => Find(key) ?? _map;
 
-    /// <summary>Adds a mistake about a key's value.</summary>
+    /// <summary>Reports an error about a key's value.</summary>
     public void Add(string key, string text) => _mistakes.Add(At(key), PathOf(key), text);
 
-    /// <summary>Adds a warning about a key's value.</summary>
+    /// <summary>Reports a warning about a key's value.</summary>
     public void Warn(string key, string text) => _mistakes.Warn(At(key), PathOf(key), text);
 
-    /// <summary>As <see cref="Find"/>; a mistake when it is missing.</summary>
+    /// <summary>Returns the value of a key like <see cref="Find"/>, and reports an error if the key is absent.</summary>
     public YamlNode? Require(string key, string remedy)
     {
         var node = Find(key);
@@ -64,82 +64,82 @@ internal sealed class MapBinder
         return node;
     }
 
-    /// <summary>A scalar's text, or null when it is absent or (after a mistake) not a scalar.</summary>
+    /// <summary>Reads a key as a string. Returns null if the key is absent, or after reporting that the value is not a scalar.</summary>
     public string? Text(string key, string expected, string remedy) => Find(key) is { } node ? Scalar(node, PathOf(key), expected, remedy) : null;
 
-    /// <summary>A scalar's text, or null after a mistake.</summary>
+    /// <summary>Returns the text of a scalar node. Reports an error and returns null for any other node.</summary>
     public string? Scalar(YamlNode node, string path, string expected, string remedy)
     {
         if (node is YamlScalar scalar && (scalar.IsQuoted || scalar.Text.Length > 0)) return scalar.Text;
-        _mistakes.Add(node, path, $"is {node.Kind}, not {expected}. {remedy}");
+        _mistakes.Add(node, path, $"is {node.Kind}, but must be {expected}. {remedy}");
         return null;
     }
 
-    /// <summary>The path of a file, relative to <paramref name="directory"/>; null when it is absent or (after a mistake) no name.</summary>
+    /// <summary>Reads a key as a file path and resolves it against <paramref name="directory"/>. Returns null if the key is absent, or after reporting an invalid value.</summary>
     public string? File(string key, string directory, string remedy, string expected = "the name of a file")
     {
         if (Text(key, expected, remedy) is not { } text) return null;
         if (text.Length > 0) return System.IO.Path.GetFullPath(text, directory);
-        Add(key, $"is \"\", not {expected}. {remedy}");
+        Add(key, $"is \"\", but must be {expected}. {remedy}");
         return null;
     }
 
-    /// <summary>One of some words.</summary>
+    /// <summary>Reads a key whose value must be one of the given keywords.</summary>
     public T Choice<T>(string key, T fallback, params (string Word, T Meaning)[] choices)
     {
         var all = Words(choices.Select(c => c.Word));
-        if (Text(key, all, "Write one of them.") is not { } text) return fallback;
+        if (Text(key, all, "Use one of these values.") is not { } text) return fallback;
         foreach (var (word, meaning) in choices)
         {
             if (word == text) return meaning;
         }
         var nearest = NearestKey.Of(text, choices.Select(c => c.Word));
-        Add(key, $"is {Printable.Value(text)}, not {all}. {(nearest is null ? "Write one of them." : $"Did you mean {nearest}?")}");
+        Add(key, $"is {Printable.Value(text)}, but must be {all}. {(nearest is null ? "Use one of these values." : $"Did you mean {nearest}?")}");
         return fallback;
     }
 
-    /// <summary>true or false.</summary>
+    /// <summary>Reads a key as a boolean, written as true or false.</summary>
     public bool Flag(string key, bool fallback) => Choice(key, fallback, ("true", true), ("false", false));
 
-    /// <summary>A whole number.</summary>
+    /// <summary>Reads a key as an integer within the given range.</summary>
     public long Number(string key, long min, long max, long fallback) =>
         Find(key) is { } node ? Number(node, PathOf(key), min, max, fallback) : fallback;
 
-    /// <summary>A whole number at a place.</summary>
+    /// <summary>Reads a YAML node as an integer within the given range.</summary>
     public long Number(YamlNode node, string path, long min, long max, long fallback)
     {
         var range = string.Create(CultureInfo.InvariantCulture, $"a whole number from {min} to {max}");
-        if (Scalar(node, path, range, "Write such a number.") is not { } text) return fallback;
+        if (Scalar(node, path, range, "Use a number in this range.") is not { } text) return fallback;
         var plain = text.Length > 0 && text.AsSpan().TrimStart('-').IndexOfAnyExceptInRange('0', '9') < 0;
         if (plain && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max) return number;
-        _mistakes.Add(node, path, $"is {Printable.Value(text)}, not {range}. Write such a number.");
+        _mistakes.Add(node, path, $"is {Printable.Value(text)}, but must be {range}. Use a number in this range.");
         return fallback;
     }
 
-    /// <summary>A duration with its unit.</summary>
+    /// <summary>Reads a key as a duration with a unit, within the given range.</summary>
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, TimeSpan fallback) =>
-        WithUnit(key, min, max, fallback, Units.TryDuration, Units.Text, "a duration with its unit", "Write it like 250ms or 1s.");
+        WithUnit(key, min, max, fallback, Units.TryDuration, Units.Text, "a duration with a unit", "Examples: 250ms or 1s.");
 
-    /// <summary>A size with its unit.</summary>
+    /// <summary>Reads a key as a size with a unit, within the given range.</summary>
     public long Size(string key, long min, long max, long fallback) =>
-        WithUnit(key, min, max, fallback, Units.TrySize, Units.Text, "a size with its unit", "Write it like 64KiB or 16MiB.");
+        WithUnit(key, min, max, fallback, Units.TrySize, Units.Text, "a size with a unit", "Examples: 64KiB or 16MiB.");
 
-    /// <summary>A map below this one, or null when it is absent or (after a mistake) not a map.</summary>
+    /// <summary>Returns a binder for a nested map. Returns null if the key is absent, or after reporting that the value is not a map.</summary>
     public MapBinder? Map(string key, string remedy, params string[] known) =>
         Find(key) is { } node ? Map(node, PathOf(key), remedy, known) : null;
 
-    /// <summary>A map at a place, or null after a mistake.</summary>
+    /// <summary>Returns a binder for a map node. Reports an error and returns null for any other node.</summary>
     public MapBinder? Map(YamlNode node, string path, string remedy, params string[] known)
     {
         if (node is YamlMap map) return new MapBinder(map, path, _mistakes, known);
-        _mistakes.Add(node, path, $"is {Shown(node)}, not a map. {remedy}");
+        _mistakes.Add(node, path, $"is {Shown(node)}, but must be a map. {remedy}");
         return null;
     }
 
-    /// <summary>The items of a list, or none after a mistake.</summary>
+    /// <summary>Reads a key as a list. The result is empty if the key is absent or an error was reported.</summary>
     public IReadOnlyList<YamlNode> List(string key, string remedy) => Find(key) is { } node ? List(node, PathOf(key), remedy) : [];
 
-    /// <summary>The texts of a list, each with its place; an item that is none is a mistake.</summary>
+    /// <summary>Reads a key as a list of strings, each with its source location. Reports an error for each item that is not a string.</summary>
     public IEnumerable<(string Text, YamlNode At, string Path)> Texts(string key, string remedy, string expected, string itemRemedy)
     {
         var items = List(key, remedy);
@@ -150,26 +150,26 @@ internal sealed class MapBinder
         }
     }
 
-    /// <summary>As <see cref="Texts"/>, where a single text may stand without brackets.</summary>
+    /// <summary>Reads a list of strings like <see cref="Texts"/>, but also accepts a single string without brackets.</summary>
     public IEnumerable<(string Text, YamlNode At, string Path)> TextOrTexts(string key, string expected, string remedy)
     {
         if (Find(key) is YamlList) return Texts(key, remedy, expected, remedy);
         return Text(key, expected, remedy) is { } text ? [(text, At(key), PathOf(key))] : [];
     }
 
-    /// <summary>The entries of a map whose keys are the operator's own, or none after a mistake.</summary>
+    /// <summary>Reads a key as a map with user-defined keys. The result is empty if the key is absent or an error was reported.</summary>
     public IReadOnlyList<YamlEntry> Entries(string key, string remedy)
     {
         var node = Find(key);
         if (node is YamlMap map) return map.Entries;
-        if (node is not null) Add(key, $"is {Shown(node)}, not a map. {remedy}");
+        if (node is not null) Add(key, $"is {Shown(node)}, but must be a map. {remedy}");
         return [];
     }
 
     private IReadOnlyList<YamlNode> List(YamlNode node, string path, string remedy)
     {
         if (node is YamlList list) return list.Items;
-        _mistakes.Add(node, path, $"is {Shown(node)}, not a list. {remedy}");
+        _mistakes.Add(node, path, $"is {Shown(node)}, but must be a list. {remedy}");
         return [];
     }
 
@@ -179,9 +179,9 @@ internal sealed class MapBinder
         where T : IComparable<T>
     {
         if (Text(key, expected, remedy) is not { } text) return fallback;
-        if (!tryParse(text, out var value)) Add(key, $"is {Printable.Value(text)}, not {expected}. {remedy}");
-        else if (value.CompareTo(min) < 0) Add(key, $"is {text}, below {write(min)}. Raise it, or delete the line (default {write(fallback)}).");
-        else if (value.CompareTo(max) > 0) Add(key, $"is {text}, above {write(max)}. Lower it, or delete the line (default {write(fallback)}).");
+        if (!tryParse(text, out var value)) Add(key, $"is {Printable.Value(text)}, but must be {expected}. {remedy}");
+        else if (value.CompareTo(min) < 0) Add(key, $"is {text}, below the minimum of {write(min)}. Raise it, or delete the line (default {write(fallback)}).");
+        else if (value.CompareTo(max) > 0) Add(key, $"is {text}, above the maximum of {write(max)}. Lower it, or delete the line (default {write(fallback)}).");
         else return value;
         return fallback;
     }
@@ -189,7 +189,7 @@ internal sealed class MapBinder
     private void ReportUnknown(YamlScalar key, string[] known, string[] missing) => _mistakes.Add(key, PathOf(key.Text), () =>
     {
         var nearest = NearestKey.Of(key.Text, missing) ?? NearestKey.Of(key.Text, known);
-        var remedy = nearest is null ? $"Known here: {string.Join(", ", known)}." : $"Did you mean {nearest}?";
+        var remedy = nearest is null ? $"Valid keys here: {string.Join(", ", known)}." : $"Did you mean {nearest}?";
         return $"is not a known key. {remedy}";
     });
 

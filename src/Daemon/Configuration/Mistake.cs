@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Something in the configuration that the operator has to change (or, as a warning, should know).</summary>
-/// <param name="File">The file as the operator named it.</param>
-/// <param name="Line">From 1; 0 where no place in the file is meant.</param>
-/// <param name="Column">From 1; 0 where no place in the file is meant.</param>
-/// <param name="Path">The option, as in <c>nodes[1].links[0]</c>; empty for the file as a whole.</param>
-/// <param name="Text">What is wrong, the limit, the remedy.</param>
+/// <summary>A configuration error or warning, with its source location.</summary>
+/// <param name="File">The path of the file as the operator gave it.</param>
+/// <param name="Line">The 1-based line number, or 0 if the error has no source location.</param>
+/// <param name="Column">The 1-based column number, or 0 if the error has no source location.</param>
+/// <param name="Path">The key path, such as <c>nodes[1].links[0]</c>; empty if the error concerns the whole file.</param>
+/// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
 internal sealed record Mistake(string File, int Line, int Column, string Path, string Text)
 {
-    /// <summary><c>file:line:column: path text</c>, on one line whatever the file contains.</summary>
+    /// <summary>Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.</summary>
     public override string ToString()
     {
         var place = Line == 0 ? File : string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}");
@@ -18,61 +18,61 @@ internal sealed record Mistake(string File, int Line, int Column, string Path, s
     }
 }
 
-/// <summary>Collects every mistake of one file, in the order of the file.</summary>
+/// <summary>Collects the errors and warnings of one file. Errors are returned in file order.</summary>
 internal sealed class MistakeList(string file)
 {
-    /// <summary>More mistakes than this are counted, not listed.</summary>
+    /// <summary>The maximum number of errors that are listed. Further errors are only counted.</summary>
     public const int Max = 100;
 
     private readonly List<Mistake> _mistakes = [];
     private readonly List<Mistake> _warnings = [];
     private int _unlisted;
 
-    /// <summary>The file as the operator named it.</summary>
+    /// <summary>The path of the file as the operator gave it.</summary>
     public string File { get; } = file;
 
-    /// <summary>True when nothing is wrong.</summary>
+    /// <summary>True if there are no errors. There may still be warnings.</summary>
     public bool IsEmpty => _mistakes.Count == 0;
 
-    /// <summary>The mistakes, by place.</summary>
+    /// <summary>The errors, sorted by source location.</summary>
     public IReadOnlyList<Mistake> Mistakes
     {
         get
         {
             List<Mistake> sorted = [.. _mistakes.OrderBy(m => m.Line).ThenBy(m => m.Column)];
-            if (_unlisted > 0) sorted.Add(new Mistake(File, 0, 0, "", $"{(_unlisted == 1 ? "1 more mistake is" : $"{_unlisted} more mistakes are")} not listed. Correct these first."));
+            if (_unlisted > 0) sorted.Add(new Mistake(File, 0, 0, "", $"{(_unlisted == 1 ? "1 more error is" : $"{_unlisted} more errors are")} not listed. Correct the errors above first."));
             return sorted;
         }
     }
 
-    /// <summary>What works, but not as the file may suggest.</summary>
+    /// <summary>Warnings about settings that are valid but may not have the intended effect.</summary>
     public IReadOnlyList<Mistake> Warnings => _warnings;
 
-    /// <summary>Adds one at a place: <paramref name="text"/> begins with "is VALUE, LIMIT. REMEDY".</summary>
+    /// <summary>Adds an error at a source location. <paramref name="text"/> has the form "is VALUE, LIMIT. REMEDY".</summary>
     public void Add(YamlNode at, string path, string text) => Add(new Mistake(File, at.Line, at.Column, path, text));
 
-    /// <summary>As <see cref="Add(YamlNode, string, string)"/>, where words are dear to find: not asked for them when the mistake is only counted.</summary>
+    /// <summary>Adds an error like <see cref="Add(YamlNode, string, string)"/>, for a message that is expensive to build. The message is not built if the error is only counted.</summary>
     public void Add(YamlNode at, string path, Func<string> text)
     {
         if (_mistakes.Count < Max) Add(at, path, text());
         else _unlisted++;
     }
 
-    /// <summary>Adds one in a line: nothing is made of it, not even its words, when it is only counted.</summary>
+    /// <summary>Adds an error for a line. Allocates nothing, not even the message, if the error is only counted.</summary>
     public void Add<T>(int line, in T what, Func<T, string> text)
     {
         if (_mistakes.Count < Max) Add(new Mistake(File, line, 1, "", text(what)));
         else _unlisted++;
     }
 
-    /// <summary>Adds one.</summary>
+    /// <summary>Adds an error, or only counts it if the list is full.</summary>
     public void Add(Mistake mistake)
     {
         if (_mistakes.Count < Max) _mistakes.Add(mistake);
         else _unlisted++;
     }
 
-    /// <summary>Adds a warning at a place.</summary>
+    /// <summary>Adds a warning at a source location.</summary>
     public void Warn(YamlNode at, string path, string text) => _warnings.Add(new Mistake(File, at.Line, at.Column, path, text));
 
     /// <summary>Adds a warning about the file as a whole.</summary>

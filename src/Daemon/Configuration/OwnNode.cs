@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Which of the nodes this machine is, where nobody says so.</summary>
+/// <summary>Detects which configured node this host is when no node name is specified.</summary>
 internal static class OwnNode
 {
-    /// <summary>The node that this machine is; null: none, or several.</summary>
+    /// <summary>Returns the node that matches this host, or null if there is no unique match.</summary>
     public static NodeConfiguration? OfThisMachine(IReadOnlyList<NodeConfiguration> nodes) => Find(nodes, Dns.GetHostName(), TcpPlace.OfThisMachine());
 
-    /// <summary>The node with the host name, or its part before the first dot; else the one of which that part is the short name; else the one that has an address of this machine. Null: none, or several.</summary>
+    /// <summary>Finds the node for a host. Tries the full host name, then the short host name (up to the first dot), then the short forms of both names, then the host's addresses. Returns null if there is no unique match.</summary>
     public static NodeConfiguration? Find(IReadOnlyList<NodeConfiguration> nodes, string host, IReadOnlyCollection<IPAddress> addresses) =>
         Only(nodes, node => Same(node.Name, host)) ?? Only(nodes, node => Same(node.Name, Short(host))) ?? Only(nodes, node => Same(Short(node.Name), Short(host)))
         ?? Only(nodes, node => node.Links.Any(link => addresses.Contains(link.Address) || IPAddress.IsLoopback(link.Address)));

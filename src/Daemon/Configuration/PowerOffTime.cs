@@ -2,9 +2,9 @@ using System.Globalization;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>How long a fence device may take, according to its agent's timeouts, and the <c>off_within</c> that follows.</summary>
-/// <param name="Switch">From the command until the power is off.</param>
-/// <param name="Login">To connect, which each call of the agent does first.</param>
+/// <summary>The time that a fence device may take according to its agent's timeouts, and the <c>off_within</c> that this requires.</summary>
+/// <param name="Switch">The time from the power-off command until the power is off.</param>
+/// <param name="Login">The time to connect to the device, which each call of the agent does first.</param>
 internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
 {
     /// <summary>The largest <c>off_within</c> that a file may set.</summary>
@@ -15,19 +15,19 @@ internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
 
     private const double SecondsMax = 24 * 3600;
 
-    /// <summary>With a smaller <c>off_within</c> the device may cut the power after the operation has ended.</summary>
+    /// <summary>The smallest safe <c>off_within</c>. With a smaller value, the device may cut the power after the fencing operation has ended.</summary>
     public TimeSpan Minimum => Switch + Login;
 
     /// <summary>
-    /// An <c>off_within</c> with which one attempt succeeds. The keeper queries the status, gives "off" three quarters of the time
-    /// that is left, and queries again. Rounded up to five seconds; may exceed <see cref="OffWithinMax"/>.
+    /// An <c>off_within</c> that lets a single attempt succeed. The keeper queries the status, gives "off" three quarters of the
+    /// remaining time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="OffWithinMax"/>.
     /// </summary>
     public TimeSpan Recommended => TimeSpan.FromSeconds(Math.Ceiling((Login + (Minimum * 4 / 3)).TotalSeconds / 5) * 5);
 
-    /// <summary>From the device's parameters, else from the agent's defaults; null if neither has a <c>power_timeout</c>.</summary>
+    /// <summary>Computes the time from the device's parameters, falling back to the agent's defaults. Returns null if neither has a <c>power_timeout</c>.</summary>
     public static PowerOffTime? Of(FenceDevice device, AgentMetadata? metadata)
     {
-        // A power_timeout of 0 means "wait for ever", which says nothing about the device.
+        // A power_timeout of 0 means "wait forever" and gives no information about the device.
         var polls = Seconds(device.ValueOf("power_timeout")) is > 0 and var own ? own : Seconds(metadata?.Find("power_timeout")?.Default);
         if (polls is not > 0) return null;
         // The agents count power_timeout in status queries, with a pause between them.
@@ -38,7 +38,7 @@ internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
         double? Setting(string name) => Seconds(device.ValueOf(name)) ?? Seconds(metadata?.Find(name)?.Default);
     }
 
-    /// <summary>The time of several outlets that are switched one after the other.</summary>
+    /// <summary>Returns the total time for several outlets that are switched in sequence.</summary>
     public PowerOffTime Times(int outlets) => new(Switch * outlets, Login * outlets);
 
     private static double? Seconds(string? text) =>

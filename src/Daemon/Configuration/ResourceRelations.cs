@@ -3,8 +3,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>What resources ask of each other, checked together: nothing waits for itself, and no two wishes exclude each other.</summary>
-/// <remarks>Resources that are <c>with</c> each other, directly or through others, run on one node: here they are called a party.</remarks>
+/// <summary>Validates the constraints between resources: there must be no dependency cycles and no contradictory placement constraints.</summary>
+/// <remarks>Resources that are linked by <c>with</c>, directly or indirectly, form a colocation group and run on the same node.</remarks>
 internal sealed class ResourceRelations
 {
     private readonly IReadOnlyList<(ResourceSpec Spec, MapBinder Map)> _resources;
@@ -12,7 +12,7 @@ internal sealed class ResourceRelations
     private readonly MistakeList _mistakes;
     private readonly Dictionary<string, int> _indexes = new(StringComparer.Ordinal);
 
-    /// <param name="resources">What they name exists, or is a mistake already told and left out.</param>
+    /// <param name="resources">The resources to check. Invalid references have already been reported and removed.</param>
     public ResourceRelations(IReadOnlyList<(ResourceSpec Spec, MapBinder Map)> resources, IReadOnlyList<NodeConfiguration> nodes, MistakeList mistakes)
     {
         _resources = resources;
@@ -21,7 +21,7 @@ internal sealed class ResourceRelations
         for (var i = 0; i < resources.Count; i++) _indexes.TryAdd(resources[i].Spec.Name, i);
     }
 
-    /// <summary>Adds every mistake at the place of the word that makes it one.</summary>
+    /// <summary>Reports each violation at the source location of the key that causes it.</summary>
     public void Check()
     {
         CheckCircles();
@@ -36,7 +36,7 @@ internal sealed class ResourceRelations
         for (var i = 0; i < _resources.Count; i++) Follow(i, waiting, isDone);
     }
 
-    // At most as deep as there are resources.
+    // A depth-first search. The recursion depth is bounded by the number of resources.
     private void Follow(int index, List<int> waiting, bool[] isDone)
     {
         if (isDone[index]) return;
@@ -61,18 +61,18 @@ internal sealed class ResourceRelations
         _mistakes.Add(at, path, () =>
         {
             var circle = string.Join(" -> ", waiting.Skip(start).Append(next).Select(i => _resources[i].Spec.Name));
-            return $"is {name}, which closes a circle: {Printable.Text(circle, 200)}. Each would wait for the next for ever; delete one of these references.";
+            return $"is {name}, which creates a dependency cycle: {Printable.Text(circle, 200)}. None of these resources could ever start. Delete one of the references.";
         });
     }
 
-    /// <summary>The resource that all of its party stand with; any of them where they stand in a circle.</summary>
+    /// <summary>Returns the root of a resource's colocation group, found by following <c>with</c>. If the references form a cycle, returns any resource in it.</summary>
     private int PartyOf(int index)
     {
         for (var steps = 0; steps < _resources.Count && _resources[index].Spec.With is { } with; steps++) index = _indexes[with];
         return index;
     }
 
-    /// <summary>Where each party may run, as far as <c>only</c> says so.</summary>
+    /// <summary>Returns the nodes on which each colocation group may run, by intersecting the <c>only</c> lists of its resources.</summary>
     private Dictionary<int, IReadOnlyList<NodeId>> CommonNodes(int[] parties)
     {
         Dictionary<int, IReadOnlyList<NodeId>> common = [];
@@ -87,12 +87,12 @@ internal sealed class ResourceRelations
             }
             List<NodeId> left = [.. before.Intersect(spec.Only)];
             if (left.Count > 0) common[parties[i]] = left;
-            else map.Add("only", $"names {ConfigurationReader.NamesOf(spec.Only, _nodes)}, but what runs on the same node ({Others(parties, i)}) may run only on {ConfigurationReader.NamesOf(before, _nodes)}. Name a common node, or delete with.");
+            else map.Add("only", $"lists {ConfigurationReader.NamesOf(spec.Only, _nodes)}, but the colocated resources ({Others(parties, i)}) may run only on {ConfigurationReader.NamesOf(before, _nodes)}. Add a common node, or delete the with constraint.");
         }
         return common;
     }
 
-    /// <summary>Those of a party, above this one, that choose nodes.</summary>
+    /// <summary>Lists the earlier resources in the same colocation group that have an <c>only</c> constraint.</summary>
     private string Others(int[] parties, int index) =>
         Printable.Text(string.Join(", ", Enumerable.Range(0, index).Where(i => parties[i] == parties[index] && _resources[i].Spec.Only.Count > 0).Select(i => _resources[i].Spec.Name)), 200);
 
@@ -104,9 +104,9 @@ internal sealed class ResourceRelations
             foreach (var name in spec.ApartFrom)
             {
                 var (mine, others) = (parties[i], parties[_indexes[name]]);
-                if (mine == others) Add(map, name, "but with keeps both on one node. Delete one of the two wishes.");
+                if (mine == others) Add(map, name, "but a with constraint keeps both resources on the same node. Delete one of the two constraints.");
                 else if (common.GetValueOrDefault(mine) is [var node] && common.GetValueOrDefault(others) is [var other] && node == other)
-                    Add(map, name, $"but only lets both run on {ConfigurationReader.NamesOf([node], _nodes)} alone. Allow one of them another node.");
+                    Add(map, name, $"but their only constraints restrict both resources to {ConfigurationReader.NamesOf([node], _nodes)}. Allow one of them to run on another node.");
             }
         }
 
@@ -121,7 +121,7 @@ internal sealed class ResourceRelations
     {
         if (map.Find(key) is not YamlList { Items: var items }) return (map.At(key), map.PathOf(key));
         var i = 0;
-        while (items[i] is not YamlScalar scalar || scalar.Text != name) i++;   // it is there: the name was read from it
+        while (items[i] is not YamlScalar scalar || scalar.Text != name) i++;   // terminates, because the name was read from this list
         return (items[i], $"{map.PathOf(key)}[{i}]");
     }
 }

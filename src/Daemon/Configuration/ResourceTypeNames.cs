@@ -1,8 +1,8 @@
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Types of resources that more than their own reader knows.</summary>
+/// <summary>The names of resource types that code outside the configuration parser also uses.</summary>
 internal static class ResourceTypeNames
 {
-    /// <summary>Users' own programs, which are connected to their daemon, serve it.</summary>
+    /// <summary>The type of a resource that is run by the user's own application, which connects to the daemon as a client.</summary>
     public const string Consumer = "consumer";
 }

@@ -1,9 +1,9 @@
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Whose restart brings a setting into force that no reload does. Compiled into mbr too, so that both say the same.</summary>
+/// <summary>Determines which restart applies a setting that cannot be reloaded. Also compiled into mbr, so that both give the same advice.</summary>
 internal static class RestartScope
 {
-    /// <summary>That of all nodes at the same time: nodes that differ there do not understand each other. Else one node after the other.</summary>
-    /// <param name="what">Path in the file.</param>
+    /// <summary>Returns true if all nodes must restart at the same time, because nodes that differ in this setting cannot communicate. Otherwise a rolling restart is enough.</summary>
+    /// <param name="what">The key path of the setting.</param>
     public static bool IsOfAll(string what) => what.Split('.')[0] is "cluster" or "ring" or "link_policy" or "link_priorities" or "datagram_max";
 }

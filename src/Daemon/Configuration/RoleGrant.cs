@@ -2,30 +2,30 @@ using Membership.V1;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Whom an entry of <c>api.roles</c> is about.</summary>
+/// <summary>The kind of caller that an entry of <c>api.roles</c> applies to.</summary>
 internal enum Grantee
 {
-    /// <summary>A user of this machine.</summary>
+    /// <summary>A local user.</summary>
     User,
 
-    /// <summary>The members of a group of this machine.</summary>
+    /// <summary>The members of a local group.</summary>
     Group,
 
     /// <summary>The holder of a certificate.</summary>
     Certificate,
 
-    /// <summary>Every user of this machine.</summary>
+    /// <summary>All local users.</summary>
     Others,
 }
 
 /// <summary>One entry of <c>api.roles</c>.</summary>
-/// <param name="Role">What is granted.</param>
-/// <param name="Kind">To what kind of caller.</param>
-/// <param name="Name">Name or number, or a certificate's name (<c>*</c>: any); empty for others.</param>
-/// <param name="Path">Where it stands, for example <c>api.roles.operate[0]</c>.</param>
+/// <param name="Role">The role that is granted.</param>
+/// <param name="Kind">The kind of caller that receives the role.</param>
+/// <param name="Name">The user or group name or id, or the certificate name (<c>*</c> matches any). Empty for <c>others</c>.</param>
+/// <param name="Path">The key path of the entry, such as <c>api.roles.operate[0]</c>.</param>
 internal sealed record RoleGrant(Role Role, Grantee Kind, string Name, string Path)
 {
-    /// <summary>As written in the file.</summary>
+    /// <summary>The entry as it is written in the configuration file.</summary>
     public string Text => Kind switch
     {
         Grantee.User => $"user:{Name}",
@@ -34,7 +34,7 @@ internal sealed record RoleGrant(Role Role, Grantee Kind, string Name, string Pa
         _ => "others",
     };
 
-    /// <summary>Reads <c>user:NAME</c>, <c>group:NAME</c>, <c>cert:NAME</c> or <c>others</c>; null when it is none of them.</summary>
+    /// <summary>Parses <c>user:NAME</c>, <c>group:NAME</c>, <c>cert:NAME</c> or <c>others</c>. Returns null for any other text.</summary>
     public static RoleGrant? Parse(Role role, string text, string path)
     {
         if (text == "others") return new RoleGrant(role, Grantee.Others, "", path);

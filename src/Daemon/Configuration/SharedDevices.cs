@@ -1,9 +1,9 @@
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Finds fence devices that are configured for more than one node, which is usually a line copied and not edited.</summary>
+/// <summary>Finds fence devices that are configured for more than one node, which is usually a copy-and-paste error.</summary>
 internal static class SharedDevices
 {
-    /// <summary>Parameters of the standard agents that say how to reach a device, not which node it powers.</summary>
+    /// <summary>The parameters of the standard agents that control how a device is accessed, not which node it powers.</summary>
     private static readonly HashSet<string> AccessParameters = new(StringComparer.Ordinal)
     {
         "username", "login", "password_script", "passwd_script", "identity_file", "lanplus", "cipher", "auth", "privlvl",
@@ -12,7 +12,7 @@ internal static class SharedDevices
         "stonith_status_sleep", "retry_on", "snmp_version",
     };
 
-    /// <summary>For each device that other nodes have too, those nodes.</summary>
+    /// <summary>Returns each device that is also configured for other nodes, together with those nodes.</summary>
     public static IEnumerable<(NodeConfiguration Node, FenceDevice Device, IReadOnlyList<NodeConfiguration> Others)> Find(
         IEnumerable<NodeConfiguration> nodes) =>
         from node in nodes
@@ -23,10 +23,9 @@ internal static class SharedDevices
         where others.Count > 0
         select (use.Node, use.Device, (IReadOnlyList<NodeConfiguration>)others);
 
-    /// <summary>Marks the shared devices that must not be used, because their "off" may be that of the wrong node.</summary>
+    /// <summary>Marks the shared devices that must not be used, because they might report "off" for the wrong node.</summary>
     /// <remarks>
-    /// Sharing has two valid uses, which are only reported. Guests of one host may have its BMC as a later level. In a pair, the same
-    /// address may lead from each node to the other; and a node of a pair that powers itself off by mistake starts nothing afterwards.
+    /// Two kinds of sharing are valid, and are reported but not disabled. Virtual machines on one host may use the host's BMC as a later level. In a two-node cluster, the same address may lead from each node to its peer, and a node that powers itself off by accident starts nothing afterwards.
     /// </remarks>
     public static List<NodeConfiguration> DisableAmbiguous(List<NodeConfiguration> nodes)
     {
@@ -39,7 +38,7 @@ internal static class SharedDevices
         })];
     }
 
-    /// <summary>Equal for two devices that switch the same outlet. Any parameter of a custom agent may select the node.</summary>
+    /// <summary>Returns a key that is equal for two devices that switch the same outlet. For a custom agent all parameters count, because any of them may select the node.</summary>
     private static string Target(FenceDevice device)
     {
         var parameters = device.Parameters.Select(static each => (Name: CurrentName(each.Key), each.Value)).ToList();
@@ -49,7 +48,7 @@ internal static class SharedDevices
             return string.Join('\n', [device.Agent, .. Lines(parameters), .. files]);
         }
 
-        // The agent is left out: one BMC or PDU can be reached over several protocols.
+        // The agent name is not part of the key, because one BMC or PDU can be reached over several protocols.
         parameters.RemoveAll(static each => AccessParameters.Contains(each.Name) || FenceAgents.IsSecret(each.Name));
         return string.Join('\n', Lines(parameters));
     }

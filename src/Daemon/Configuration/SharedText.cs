@@ -4,19 +4,19 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Reads what <see cref="ConfigurationDigest.Canonical"/> writes: the part of a configuration that the whole cluster shares.</summary>
-/// <remarks>The text comes from other nodes and from disk. It is read as the file that would say the same, so that what no file may say, no text may.</remarks>
+/// <summary>Parses the cluster-wide part of a configuration from the text that <see cref="ConfigurationDigest.Canonical"/> writes.</summary>
+/// <remarks>The text comes from other nodes or from disk. It is converted to the equivalent YAML tree, so it passes the same validation as a configuration file.</remarks>
 internal static class SharedText
 {
-    /// <summary>A longer text is refused unread; that of 64 nodes with the longest names and 8 links each has less than half of it.</summary>
+    /// <summary>The maximum length of the text. A cluster of 64 nodes with the longest names and 8 links each needs less than half of this.</summary>
     public const int LengthMax = 128 * 1024;
 
-    private const string Name = "the cluster's configuration";
+    private const string Name = "the cluster configuration";
 
-    /// <summary>The configuration that a text says, with what concerns only this machine from <paramref name="local"/>. The node of this machine may be missing in it.</summary>
-    /// <param name="local">Of this machine's file.</param>
-    /// <param name="text">One line per value.</param>
-    /// <param name="why">One sentence where the answer is null.</param>
+    /// <summary>Builds a configuration from the cluster-wide text and the node-local settings of <paramref name="local"/>. The result may not contain the local node.</summary>
+    /// <param name="local">The configuration from this node's file.</param>
+    /// <param name="text">The canonical text of the cluster-wide settings.</param>
+    /// <param name="why">The error message if the result is null.</param>
     public static ClusterConfiguration? Apply(ClusterConfiguration local, string text, out string why)
     {
         why = $"{Name} has {text.Length} characters, above the limit of {LengthMax}";
@@ -24,7 +24,7 @@ internal static class SharedText
         var result = ConfigurationReader.Read(local.File, file);
         if (result.Configuration is not { } read)
         {
-            why = $"{Name} is refused: {result.Mistakes[0].Path} {result.Mistakes[0].Text}";
+            why = $"{Name} is invalid: {result.Mistakes[0].Path} {result.Mistakes[0].Text}";
             return null;
         }
 
@@ -39,9 +39,9 @@ internal static class SharedText
         }).WithPowerOf(local);
         var own = ConfigurationDigest.Canonical(configuration);
         if (own == text) return configuration;
-        // A line is missing, out of place or spelt another way, and would have another digest.
+        // A line is missing, out of order or formatted differently, so the digests would differ.
         var (written, expected) = text.Split('\n').Zip(own.Split('\n')).FirstOrDefault(static pair => pair.First != pair.Second);
-        why = $"{Name} has the line {Printable.Value(written ?? "")}, which this version writes as {Printable.Value(expected ?? "")}";
+        why = $"{Name} contains the line {Printable.Value(written ?? "")}, which this version writes as {Printable.Value(expected ?? "")}";
         return null;
     }
 
@@ -94,7 +94,7 @@ internal static class SharedText
                     nodes.Add(Map(Entry("id", Text(id)), Entry("name", Text(name)), Entry("votes", Text(votes)), Entry("links", List(links))));
                     break;
                 default:
-                    why = $"{Name} has the line {Printable.Value(line)}, which this version cannot read";
+                    why = $"{Name} contains the line {Printable.Value(line)}, which this version cannot parse";
                     return null;
             }
         }
@@ -118,7 +118,7 @@ internal static class SharedText
 
     private static YamlScalar Text(string text) => new(text, true, 0, 0);
 
-    /// <summary>An enumeration's value, true or false as the file has it.</summary>
+    /// <summary>Converts an enum member name or a boolean to its spelling in the configuration file.</summary>
     private static YamlScalar Word(string value) => Text(JsonNamingPolicy.KebabCaseLower.ConvertName(value));
 
     private static YamlScalar Algorithm(string value) => Text(value switch

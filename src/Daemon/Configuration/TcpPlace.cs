@@ -5,16 +5,16 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Where <c>api.tcp</c> listens on this node: the file is the same on all nodes and names a network, each node has its own address in it.</summary>
+/// <summary>Resolves <c>api.tcp</c> to this node's listen address. The file is identical on all nodes, so it specifies a network in which each node has its own address.</summary>
 internal static class TcpPlace
 {
-    /// <summary>True for <c>10.0.0.0/24:7801</c>, <c>10.0.0.1:7801</c>, <c>[fd00::]/64:7801</c>, <c>[fd00::1]:7801</c>.</summary>
+    /// <summary>Returns true if the text has a form such as <c>10.0.0.0/24:7801</c>, <c>10.0.0.1:7801</c>, <c>[fd00::]/64:7801</c> or <c>[fd00::1]:7801</c>.</summary>
     public static bool IsValid(string text) => TryParse(text, out _, out _);
 
-    /// <summary>Where to listen. A machine that has no address in the network yet listens everywhere and serves what comes to <c>Awaited</c>, so that a late address is served too.</summary>
-    /// <param name="text">As the configuration has it.</param>
-    /// <param name="own">This node's addresses in the configuration: the first choice.</param>
-    /// <param name="present">The machine's addresses: the second choice, the lowest of them.</param>
+    /// <summary>Returns the address to listen on. If the host has no address in the network yet, returns the wildcard address and the network as <c>Awaited</c>. The listener then accepts only connections to that network, so an address added later works.</summary>
+    /// <param name="text">The value of <c>api.tcp</c>.</param>
+    /// <param name="own">This node's link addresses from the configuration, which are preferred.</param>
+    /// <param name="present">The host's current addresses. If no link address is in the network, the lowest matching one is used.</param>
     public static (IPEndPoint At, IPNetwork? Awaited) Resolve(string text, IEnumerable<IPAddress> own, IEnumerable<IPAddress> present)
     {
         if (!TryParse(text, out var network, out var port)) throw new ArgumentException(text, nameof(text));
@@ -23,7 +23,7 @@ internal static class TcpPlace
         return chosen is not null ? (new IPEndPoint(chosen, port), null) : (new IPEndPoint(Bits(network.BaseAddress) == 128 ? IPAddress.IPv6Any : IPAddress.Any, port), network);
     }
 
-    /// <summary>Addresses of this machine's interfaces.</summary>
+    /// <summary>Returns the addresses of this host's network interfaces.</summary>
     public static IReadOnlyList<IPAddress> OfThisMachine() =>
         [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(each => each.GetIPProperties().UnicastAddresses).Select(each => each.Address)];
 

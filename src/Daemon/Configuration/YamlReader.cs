@@ -5,14 +5,14 @@ using YamlDotNet.Core.Events;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Bytes to a tree of nodes with places; refuses what a configuration needs not and an attacker would use.</summary>
-/// <remarks>No anchors, aliases, tags, directives or second documents; bounded in bytes, depth and nodes. JSON is read as the YAML it is.</remarks>
+/// <summary>Parses bytes into a YAML tree with source locations. Rejects YAML features that a configuration does not need and that an attacker could abuse.</summary>
+/// <remarks>Anchors, aliases, tags, directives and multiple documents are not supported. Size, depth and node count are bounded. JSON is accepted as a subset of YAML.</remarks>
 internal sealed partial class YamlReader
 {
-    /// <summary>A longer file is refused unread.</summary>
+    /// <summary>The maximum file size in bytes. A larger file is rejected without parsing.</summary>
     public const int FileBytesMax = 1024 * 1024;
 
-    /// <summary>Maps and lists within each other.</summary>
+    /// <summary>The maximum nesting depth of maps and lists.</summary>
     public const int DepthMax = 16;
 
     private readonly MistakeList _mistakes;
@@ -24,9 +24,9 @@ internal sealed partial class YamlReader
         _parser = new Parser(new StringReader(text));
     }
 
-    /// <summary>The bytes of a file; of one that is too long no more than it takes to refuse it.</summary>
+    /// <summary>Reads the bytes of a file. Reads at most one byte more than the size limit, which is enough to reject an oversized file.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
     public static byte[] ReadFile(string file)
     {
         using var stream = File.OpenRead(file);
@@ -34,19 +34,19 @@ internal sealed partial class YamlReader
         return bytes[..stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
     }
 
-    /// <summary>The root of the file, or null after adding why not.</summary>
+    /// <summary>Parses a file and returns its root node. Reports an error and returns null if the file is invalid.</summary>
     public static YamlNode? Read(ReadOnlySpan<byte> bytes, MistakeList mistakes)
     {
         if (bytes.Length > FileBytesMax)
         {
-            mistakes.Add(new Mistake(mistakes.File, 0, 0, "", $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Is it a configuration file?"));
+            mistakes.Add(new Mistake(mistakes.File, 0, 0, "", $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
             return null;
         }
         if (!TryDecode(bytes, mistakes, out var text)) return null;
         if (!HasOnlyAllowedCharacters(text, mistakes)) return null;
-        if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');   // JSON may indent with tabs; columns stay
+        if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');   // JSON may be indented with tabs; column numbers do not change
         else if (!HasNoTabIndentation(text, mistakes)) return null;
-        else text = CommentIndentation().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // allowed, and too much for the parser
+        else text = CommentIndentation().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // valid YAML that the parser cannot handle
         var reader = new YamlReader(text, mistakes);
         try
         {
@@ -56,13 +56,13 @@ internal sealed partial class YamlReader
         {
             var what = broken.InnerException is YamlException inner ? inner : broken;
             mistakes.Add(new Mistake(mistakes.File, (int)what.Start.Line, (int)what.Start.Column, "",
-                $"not valid YAML: {Printable.Text(PlacePrefix().Replace(what.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
+                $"invalid YAML: {Printable.Text(PlacePrefix().Replace(what.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
             return null;
         }
-        catch (Exception odd) when (odd is InvalidOperationException or ArgumentException)   // what YamlDotNet throws for some unclosed brackets, and for some tags
+        catch (Exception odd) when (odd is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and tags
         {
             var last = reader._parser.Current?.End ?? Mark.Empty;
-            mistakes.Add(new Mistake(mistakes.File, (int)last.Line, (int)last.Column, "", "not valid YAML from here on. Check quotes, brackets and indentation here and below."));
+            mistakes.Add(new Mistake(mistakes.File, (int)last.Line, (int)last.Column, "", "invalid YAML at or after this position. Check quotes, brackets and indentation here and below."));
             return null;
         }
     }
@@ -78,7 +78,7 @@ internal sealed partial class YamlReader
         }
         var before = Encoding.UTF8.GetString(bytes[..invalid]);
         var (line, column) = Place(before, before.Length);
-        mistakes.Add(new Mistake(mistakes.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not UTF-8. Save the file as UTF-8."));
+        mistakes.Add(new Mistake(mistakes.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not valid UTF-8. Save the file as UTF-8."));
         text = "";
         return false;
     }
@@ -97,7 +97,7 @@ internal sealed partial class YamlReader
             var c = text[i];
             if (c is '\n' or '\r' or '\t' || !char.IsControl(c)) continue;
             var (line, column) = Place(text, i);
-            mistakes.Add(new Mistake(mistakes.File, line, column, "", $"control character U+{(int)c:X4}, not text. Delete it."));
+            mistakes.Add(new Mistake(mistakes.File, line, column, "", $"control character U+{(int)c:X4} is not allowed. Delete it."));
             return false;
         }
         return true;
@@ -108,7 +108,7 @@ internal sealed partial class YamlReader
         foreach (Match tab in TabIndentation().Matches(text))
         {
             var (line, column) = Place(text, tab.Index + tab.Length - 1);
-            mistakes.Add(new Mistake(mistakes.File, line, column, "", "a tab in the indentation, not allowed in YAML. Indent with spaces."));
+            mistakes.Add(new Mistake(mistakes.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
         }
         return mistakes.IsEmpty;
     }
@@ -133,21 +133,21 @@ internal sealed partial class YamlReader
         _parser.Consume<DocumentEnd>();
         if (_parser.Accept<DocumentStart>(out var second))
         {
-            _mistakes.Add(new Mistake(_mistakes.File, (int)second.Start.Line, (int)second.Start.Column, "", "a second document begins here, one is read. Delete the line with ---."));
+            _mistakes.Add(new Mistake(_mistakes.File, (int)second.Start.Line, (int)second.Start.Column, "", "a second YAML document starts here, but only one is allowed. Delete the line with ---."));
             return null;
         }
         return root;
     }
 
-    // Null after a mistake that makes the rest unreadable; the parser then stays where it is.
+    // Returns null after an error that makes the rest of the file unreadable. The parser is not advanced any further.
     private YamlNode? ReadNode(int depth)
     {
         if (_parser.Accept<AnchorAlias>(out var alias))
-            return Refuse(alias, $"alias *{alias.Value} is not allowed in a configuration. Write the value out.");
+            return Refuse(alias, $"alias *{alias.Value} is not allowed in a configuration. Replace it with the value.");
         var here = _parser.Consume<NodeEvent>();
-        if (!here.Anchor.IsEmpty) return Refuse(here, $"anchor &{here.Anchor.Value} is not allowed in a configuration. Write the value where it is used.");
+        if (!here.Anchor.IsEmpty) return Refuse(here, $"anchor &{here.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
         if (!here.Tag.IsEmpty && !here.Tag.IsNonSpecific) return Refuse(here, $"tag {Printable.Text(here.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
-        if (depth > DepthMax) return Refuse(here, $"lists and maps are nested deeper than {DepthMax}. No option needs that.");
+        if (depth > DepthMax) return Refuse(here, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
         var (line, column) = ((int)here.Start.Line, (int)here.Start.Column);
         return here switch
         {
@@ -182,7 +182,7 @@ internal sealed partial class YamlReader
             if (ReadNode(depth + 1) is not { } key) return null;
             if (key is not YamlScalar name)
             {
-                _mistakes.Add(key, "", $"{key.Kind} stands where a key is expected. Keys are plain words.");
+                _mistakes.Add(key, "", $"found {key.Kind} where a key is expected. Use a plain name as the key.");
                 return null;
             }
             if (ReadNode(depth + 1) is not { } value) return null;

@@ -1,13 +1,13 @@
 namespace Membership.Daemon.Text;
 
-/// <summary>Decides which lines are written: a repeat within ten seconds is counted and told later in one line, and nobody gets more than ten lines a second.</summary>
-/// <remarks>Used by one task at a time.</remarks>
+/// <summary>Rate-limits log lines. A line that repeats within ten seconds is counted and summarized later, and at most ten lines per second are written.</summary>
+/// <remarks>Not thread-safe: only one task may use an instance at a time.</remarks>
 internal sealed class LineFolding(TimeProvider time)
 {
-    /// <summary>Lines that others can provoke, per second.</summary>
+    /// <summary>The maximum number of externally triggered log lines per second.</summary>
     public const int LinesPerSecondMax = 10;
 
-    /// <summary>Different lines remembered; beyond it lines are not folded, only limited.</summary>
+    /// <summary>The maximum number of distinct lines tracked. Further lines are rate-limited but not merged.</summary>
     public const int RememberedMax = 256;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
@@ -17,10 +17,10 @@ internal sealed class LineFolding(TimeProvider time)
     private int _written;
     private long _lost;
 
-    /// <summary>A line that stands for several.</summary>
+    /// <summary>A summary of the repetitions of one log line.</summary>
     public readonly record struct Folded(string What, long Count, int Seconds);
 
-    /// <summary>True when the line is to be written now.</summary>
+    /// <summary>Returns true if the line should be written now. Otherwise counts it as repeated or dropped.</summary>
     public bool Admit(string what)
     {
         var now = time.GetTimestamp();
@@ -40,17 +40,17 @@ internal sealed class LineFolding(TimeProvider time)
         return true;
     }
 
-    /// <summary>Repeats whose ten seconds are over; they are forgotten.</summary>
+    /// <summary>Removes and returns the summaries whose ten-second window has ended.</summary>
     public IReadOnlyList<Folded> Due()
     {
         var now = time.GetTimestamp();
         return Take(repeat => time.GetElapsedTime(repeat.Since, now) >= Window);
     }
 
-    /// <summary>All repeats, at the end.</summary>
+    /// <summary>Removes and returns all pending summaries. Used at shutdown.</summary>
     public IReadOnlyList<Folded> All() => Take(_ => true);
 
-    /// <summary>How many lines were left out since the last call.</summary>
+    /// <summary>Returns the number of lines dropped since the last call.</summary>
     public long TakeLost() => Interlocked.Exchange(ref _lost, 0);
 
     private List<Folded> Take(Func<(long Since, long Count), bool> isDue)

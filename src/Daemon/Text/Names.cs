@@ -1,16 +1,16 @@
 namespace Membership.Daemon.Text;
 
-/// <summary>Lists of names in sentences.</summary>
+/// <summary>Formats lists of names for use in messages.</summary>
 internal static class Names
 {
-    /// <summary>More are counted.</summary>
+    /// <summary>The maximum number of names listed. The remaining names are shown as a count.</summary>
     public const int Max = 8;
 
-    /// <summary>"n1, n2 and n3".</summary>
+    /// <summary>Joins names into a phrase such as "n1, n2 and n3".</summary>
     public static string Of(IReadOnlyList<string> names, string last = "and") => names.Count > Max ? $"{string.Join(", ", names.Take(Max))} {last} {names.Count - Max} more"
         : names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {last} {names[^1]}"
         : string.Concat(names);
 
-    /// <summary>Two names as one, the same at both ends.</summary>
+    /// <summary>Joins two names into one identifier that does not depend on their order.</summary>
     public static string Pair(string one, string other) => string.CompareOrdinal(one, other) < 0 ? $"{one}-{other}" : $"{other}-{one}";
 }

@@ -1,12 +1,12 @@
 namespace Membership.Daemon.Text;
 
-/// <summary>Finds what somebody probably meant.</summary>
+/// <summary>Finds the closest known name to a mistyped one, for "Did you mean" suggestions.</summary>
 internal static class NearestKey
 {
-    /// <summary>Longer words are not compared.</summary>
+    /// <summary>The maximum input length. No suggestion is made for longer input.</summary>
     private const int WordMax = 64;
 
-    /// <summary>The known word with the fewest edits (insert, delete, replace, swap neighbours), or null where none is near.</summary>
+    /// <summary>Returns the known word with the smallest edit distance (insert, delete, replace, swap neighbours), or null if none is close.</summary>
     public static string? Of(string word, IEnumerable<string> known)
     {
         if (word.Length is 0 or > WordMax) return null;
@@ -22,7 +22,7 @@ internal static class NearestKey
 
     private static string Fold(string word) => word.ToLowerInvariant().Replace('-', '_');
 
-    // Optimal string alignment; three rows are enough.
+    // Computes the optimal string alignment distance, keeping only three rows of the matrix.
     private static int Distance(string a, string b)
     {
         Span<int> twoBack = stackalloc int[b.Length + 1];

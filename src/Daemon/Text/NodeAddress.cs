@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Text;
 
-/// <summary>Literal addresses, and which of them a machine can have, for itself or for a resource. Compiled into mbr too, which writes configurations.</summary>
+/// <summary>Parses IP address literals and checks whether they are usable as a node address or a virtual IP. Also compiled into mbr, which generates configurations.</summary>
 internal static class NodeAddress
 {
-    /// <summary>Reads a literal address; refuses the forms that the C library would also take, such as <c>10.1</c> or <c>0x7f000001</c>.</summary>
+    /// <summary>Parses an IP address literal. Rejects the non-standard forms that the C library accepts, such as <c>10.1</c> or <c>0x7f000001</c>.</summary>
     public static bool TryRead(ReadOnlySpan<char> text, out IPAddress address)
     {
         address = IPAddress.None;
@@ -15,27 +15,27 @@ internal static class NodeAddress
         return parsed.AddressFamily != AddressFamily.InterNetwork || text.SequenceEqual(parsed.ToString());
     }
 
-    /// <summary>Why no node can have this address for itself; null: it can.</summary>
+    /// <summary>Returns a noun phrase that explains why the address cannot be a node's address, or null if it can.</summary>
     public static string? WhyUnusable(IPAddress address)
     {
-        if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return "the address of every interface";
+        if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return "the wildcard address";
         if (address.Equals(IPAddress.Broadcast)) return "the broadcast address";
         if (address.IsIPv6Multicast || (address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes()[0] is >= 224 and < 240)) return "a multicast address";
-        if (address.IsIPv6LinkLocal) return "a link-local address, which means another thing on each interface";
-        return address.IsIPv4MappedToIPv6 ? "an IPv4 address written as IPv6" : null;
+        if (address.IsIPv6LinkLocal) return "a link-local address, which is ambiguous across interfaces";
+        return address.IsIPv4MappedToIPv6 ? "an IPv4-mapped IPv6 address" : null;
     }
 
-    /// <summary>Why no address like this can move between machines; null: it can.</summary>
-    /// <param name="address">What clients would connect to.</param>
-    /// <param name="prefix">Length of its network; 0: not said.</param>
+    /// <summary>Returns a noun phrase that explains why the address cannot be a virtual IP, or null if it can.</summary>
+    /// <param name="address">The address that clients would connect to.</param>
+    /// <param name="prefix">The prefix length, or 0 if it is not specified.</param>
     public static string? WhyNotMovable(IPAddress address, int prefix)
     {
         if (WhyUnusable(address) is { } why) return why;
-        if (IPAddress.IsLoopback(address)) return "a loopback address, which each machine has for itself";
+        if (IPAddress.IsLoopback(address)) return "a loopback address, which other hosts cannot reach";
         var bits = address.GetAddressBytes().Length * 8;
-        if (prefix == 0 || bits - prefix < 2) return null;   // of one or two addresses each is one of a machine
-        if (HostBits(address, prefix).All(static bit => !bit)) return "the address of the network itself";
-        return bits == 32 && HostBits(address, prefix).All(static bit => bit) ? "the broadcast address of its network" : null;
+        if (prefix == 0 || bits - prefix < 2) return null;   // a subnet of one or two addresses has no network or broadcast address
+        if (HostBits(address, prefix).All(static bit => !bit)) return "the network address of its subnet";
+        return bits == 32 && HostBits(address, prefix).All(static bit => bit) ? "the broadcast address of its subnet" : null;
     }
 
     private static IEnumerable<bool> HostBits(IPAddress address, int prefix)

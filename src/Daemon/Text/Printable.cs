@@ -4,12 +4,12 @@ using System.Text;
 
 namespace Membership.Daemon.Text;
 
-/// <summary>Text of others made safe for one line of a terminal or log.</summary>
+/// <summary>Escapes untrusted text so that it can be printed safely on one line of a terminal or log.</summary>
 internal static class Printable
 {
     private static readonly SearchValues<char> NeedsQuotes = SearchValues.Create(" ,;:'");
 
-    /// <summary>At most <paramref name="max"/> characters; control characters, line ends and what changes the direction of text are written as escapes.</summary>
+    /// <summary>Truncates text to <paramref name="max"/> characters and escapes control characters, line breaks and bidirectional formatting characters.</summary>
     public static string Text(string text, int max = 80)
     {
         var safe = new StringBuilder(Math.Min(text.Length, max) + 3);
@@ -25,7 +25,7 @@ internal static class Printable
         return safe.ToString();
     }
 
-    /// <summary>As <see cref="Text"/>, in quotes where the text is empty or has spaces, so that a message shows where it ends.</summary>
+    /// <summary>Escapes text like <see cref="Text"/>, and quotes it if it is empty or contains spaces or separators, so that a message shows where the value ends.</summary>
     public static string Value(string text)
     {
         var safe = Text(text);

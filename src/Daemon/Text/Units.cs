@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Text;
 
-/// <summary>Values with units, read strictly and written back in the unit that reads best.</summary>
+/// <summary>Strictly parses values with units, and formats them in the most readable unit.</summary>
 internal static class Units
 {
     private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789.");
@@ -18,7 +18,7 @@ internal static class Units
 
     private static readonly (string Unit, long Bytes)[] Sizes = [("B", 1), ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30)];
 
-    /// <summary>Reads <c>250ms</c>, <c>1.5s</c>: a number and one of us, ms, s, m, h.</summary>
+    /// <summary>Parses a duration such as <c>250ms</c> or <c>1.5s</c>. The units are us, ms, s, m and h.</summary>
     public static bool TryDuration(string text, out TimeSpan duration)
     {
         var ok = TryWithUnit(text, Durations, out var ticks);
@@ -26,16 +26,16 @@ internal static class Units
         return ok;
     }
 
-    /// <summary>Reads <c>64KiB</c>: a number and one of B, KiB, MiB, GiB.</summary>
+    /// <summary>Parses a size such as <c>64KiB</c>. The units are B, KiB, MiB and GiB.</summary>
     public static bool TrySize(string text, out long bytes) => TryWithUnit(text, Sizes, out bytes);
 
-    /// <summary>Writes a duration as the file would have it.</summary>
+    /// <summary>Formats a duration in configuration file syntax.</summary>
     public static string Text(TimeSpan duration) => WithUnit(duration.Ticks, Durations.AsSpan(0, 3));
 
-    /// <summary>Writes a size as the file would have it.</summary>
+    /// <summary>Formats a size in configuration file syntax.</summary>
     public static string Text(long bytes) => WithUnit(bytes, Sizes);
 
-    /// <summary>Reads <c>10.0.0.1:5405</c> or <c>[fd00::1]:5405</c>: never a name, never without port.</summary>
+    /// <summary>Parses an endpoint such as <c>10.0.0.1:5405</c> or <c>[fd00::1]:5405</c>. The port is required, and host names are not accepted.</summary>
     public static bool TryEndPoint(string text, out IPEndPoint endPoint)
     {
         endPoint = new IPEndPoint(IPAddress.None, 0);

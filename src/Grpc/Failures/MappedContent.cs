@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Membership.Grpc.Failures;
 
-/// <summary>The body of a request or response, written or read through a <see cref="MappedStream"/>.</summary>
+/// <summary>Wraps the body of a request or response so that it is written or read through a <see cref="MappedStream"/>.</summary>
 internal sealed class MappedContent : HttpContent
 {
     private readonly HttpContent _inner;

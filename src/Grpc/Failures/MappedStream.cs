@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Failures;
 
-/// <summary>The body of a request or response; a failure below gRPC becomes a status.</summary>
+/// <summary>Wraps the body stream of a request or response and converts transport failures into gRPC statuses.</summary>
 internal sealed class MappedStream(Stream inner) : Stream
 {
     private bool _isStream;
@@ -28,7 +28,7 @@ internal sealed class MappedStream(Stream inner) : Stream
         return read.IsCompletedSuccessfully ? read : MappedAsync(read);
     }
 
-    /// <summary>The package flushes once before the first message of a stream, for its headers, and then after each: that is done by its write, whose failure costs nothing to translate.</summary>
+    /// <summary>Flushes only on the first call, which the gRPC package makes to send the headers of a streaming call. After that, each write flushes by itself, because its failures can be mapped at no extra cost.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken)
     {
         if (_isStream) return Task.CompletedTask;
@@ -36,7 +36,7 @@ internal sealed class MappedStream(Stream inner) : Stream
         return inner.FlushAsync(cancellationToken);
     }
 
-    // Each message waits here, and where it is read: the pool spares it an allocation.
+    // Every message is awaited here and in the read path. The pooling builder avoids an allocation per message.
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -45,7 +45,7 @@ internal sealed class MappedStream(Stream inner) : Stream
             await inner.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (_isStream) await inner.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception failure) when (failure is not (OperationCanceledException or ObjectDisposedException or RpcException))   // the package knows what those mean here
+        catch (Exception failure) when (failure is not (OperationCanceledException or ObjectDisposedException or RpcException))   // the gRPC package maps these itself
         {
             throw new RpcException(StatusMapping.FromException(failure));
         }

@@ -4,11 +4,11 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Messages;
 
-/// <summary>Reads messages without keeping the fields that their type does not know.</summary>
-/// <remarks>Nobody here passes a message on. Kept, a group of unknown fields takes some 600 bytes of memory for two of its own, so a request of 4 MiB could take more than a gigabyte.</remarks>
+/// <summary>Parses protobuf messages while discarding unknown fields.</summary>
+/// <remarks>Messages are never forwarded, so unknown fields are not needed. Keeping them is a memory risk: a 2-byte unknown group takes about 600 bytes, so a 4 MiB request could take more than a gigabyte.</remarks>
 public static class KnownFields
 {
-    /// <summary>The same method, whose requests are read so.</summary>
+    /// <summary>Returns a copy of the method whose request parser discards unknown fields.</summary>
     public static Method<TRequest, TResponse> OfRequests<TRequest, TResponse>(Method<TRequest, TResponse> method)
         where TRequest : class
         where TResponse : class
@@ -20,19 +20,19 @@ public static class KnownFields
     private static Marshaller<T> Only<T>(Marshaller<T> marshaller)
         where T : class
     {
-        if (!typeof(IMessage).IsAssignableFrom(typeof(T))) return marshaller;   // bytes, or read by hand
+        if (!typeof(IMessage).IsAssignableFrom(typeof(T))) return marshaller;   // raw bytes, or a type with a custom parser
         var parser = ParserOf((IMessage)marshaller.ContextualDeserializer(new Nothing()));
         return Marshallers.Create(marshaller.ContextualSerializer, context => (T)parser.ParseFrom(context.PayloadAsReadOnlySequence()));
     }
 
-    /// <summary>Reads messages of this type.</summary>
+    /// <summary>Returns a parser for the type of the given message that discards unknown fields.</summary>
     public static MessageParser ParserOf(IMessage example)
     {
         ArgumentNullException.ThrowIfNull(example);
         return example.Descriptor.Parser.WithDiscardUnknownFields(true);
     }
 
-    /// <summary>A message without fields.</summary>
+    /// <summary>An empty payload, used to obtain an instance of a message type.</summary>
     private sealed class Nothing : DeserializationContext
     {
         public override int PayloadLength => 0;

@@ -4,20 +4,20 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Grpc.Messages;
 
-/// <summary>The numbers of protobuf: seven bits in each byte, the lowest first, and the highest bit of a byte says that another one follows.</summary>
-/// <remarks>Messages consist of little else, so what fits into eight bytes is read and written as one word. Encoding: protobuf.dev, "Encoding".</remarks>
+/// <summary>Reads and writes protobuf varints: seven bits per byte, least significant first, with the top bit set if another byte follows.</summary>
+/// <remarks>Messages consist mostly of varints, so values of up to eight bytes are processed as one 64-bit word. See protobuf.dev, "Encoding".</remarks>
 public static class Varint
 {
-    /// <summary>The longest one.</summary>
+    /// <summary>The maximum length of a varint in bytes.</summary>
     public const int BytesMax = 10;
 
     private const ulong Continued = 0x8080808080808080;
     private const int WordBits = 7 * sizeof(ulong);
 
-    /// <summary>How many bytes a number takes.</summary>
+    /// <summary>Returns the encoded length of a value in bytes.</summary>
     public static int Length(ulong value) => (BitOperations.Log2(value | 1) + 7) / 7;
 
-    /// <summary>The number at the beginning, and how many bytes it takes; 0: it has no end there.</summary>
+    /// <summary>Reads the varint at the start of the span and reports its length in bytes. The length is 0 if the varint is truncated or too long.</summary>
     public static ulong Read(ReadOnlySpan<byte> bytes, out int length)
     {
         if (bytes.Length >= sizeof(ulong))
@@ -26,7 +26,7 @@ public static class Varint
             if ((~word & Continued) is var ends and not 0)
             {
                 length = (BitOperations.TrailingZeroCount(ends) / 8) + 1;
-                return Gathered(word & (ends ^ (ends - 1)));   // up to the first byte that ends it
+                return Gathered(word & (ends ^ (ends - 1)));   // keep the bytes up to the first one without a continuation bit
             }
         }
 
@@ -42,7 +42,7 @@ public static class Varint
         return 0;
     }
 
-    /// <summary>Writes a number at the beginning and returns how many bytes it takes; up to eight may be overwritten.</summary>
+    /// <summary>Writes a varint at the start of the span and returns its length in bytes. Up to eight bytes may be overwritten, even for a shorter value.</summary>
     public static int Write(Span<byte> bytes, ulong value)
     {
         var length = Length(value);
@@ -57,7 +57,7 @@ public static class Varint
         return length;
     }
 
-    // Halves of the word move together by one, two and four bits: the bits between them are those that say how the number goes on.
+    // Removes the continuation bits by shifting neighbouring groups together by one, two and then four bits.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Gathered(ulong word)
     {

@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Grpc.Messages;
 
-/// <summary>Reads the fields of a protobuf message where they lie, for streams whose messages are too many to become objects.</summary>
-/// <remarks>Whoever reads skips the fields it does not know. Encoding: protobuf.dev, "Encoding"; groups are refused.</remarks>
-/// <param name="message">The encoded message; what is read points into it.</param>
+/// <summary>Reads the fields of a protobuf message in place, for high-rate streams where an object per message would cost too much.</summary>
+/// <remarks>The caller should skip unknown fields. Groups are rejected. See protobuf.dev, "Encoding".</remarks>
+/// <param name="message">The encoded message. Returned spans point into this buffer.</param>
 public ref struct WireReader(ReadOnlySpan<byte> message)
 {
     private const uint Numeric = 0;
@@ -15,29 +15,29 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     private readonly ReadOnlySpan<byte> _message = message;
     private int _at;
     private uint _tag;
-    private ulong _value;   // the number, or how many bytes there are
+    private ulong _value;   // the value of a varint field, or the length of a length-delimited field
 
-    /// <summary>Number of the field at hand.</summary>
+    /// <summary>The field number of the current field.</summary>
     public readonly int Field => (int)(_tag >> 3);
 
-    /// <summary>Its value when it is a number.</summary>
+    /// <summary>The value of the current field if it is a varint.</summary>
     public readonly ulong Number => _value;
 
-    /// <summary>True when the field is a varint: then <see cref="Number"/> is its value.</summary>
+    /// <summary>True if the current field is a varint. <see cref="Number"/> then holds its value.</summary>
     public readonly bool IsNumber => Kind(_tag) == Numeric;
 
-    /// <summary>True when the field is text, bytes or a message: then <see cref="Bytes"/> is its value.</summary>
+    /// <summary>True if the current field is length-delimited (a string, bytes or a message). <see cref="Bytes"/> then holds its value.</summary>
     public readonly bool IsBytes => Kind(_tag) == LengthDelimited;
 
-    /// <summary>Bytes of the message not read yet.</summary>
+    /// <summary>The number of bytes of the message that have not been read yet.</summary>
     public readonly int Left => _message.Length - _at;
 
-    /// <summary>Its value when it is text, bytes or a message.</summary>
+    /// <summary>The value of the current field if it is a string, bytes or a message.</summary>
     public readonly ReadOnlySpan<byte> Bytes => IsBytes ? _message.Slice(_at - (int)_value, (int)_value) : default;
 
-    /// <summary>Goes to the next field; false at the end.</summary>
-    /// <remarks>Copied to whoever reads: so the place stays in a register, which halves the time of a message of many small fields. What is rare or fails is apart.</remarks>
-    /// <exception cref="InvalidDataException">These bytes are no message.</exception>
+    /// <summary>Advances to the next field. Returns false at the end of the message.</summary>
+    /// <remarks>This method is inlined so that the position stays in a register, which halves the time for a message with many small fields. Rare cases and errors are handled in separate methods.</remarks>
+    /// <exception cref="InvalidDataException">The bytes are not a valid protobuf message.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next()
     {
@@ -85,14 +85,14 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
         {
             Fixed64 => sizeof(ulong),
             Fixed32 => sizeof(uint),
-            _ => throw new InvalidDataException($"a field has wire type {Kind(tag)}"),
+            _ => throw new InvalidDataException($"a field has the unsupported wire type {Kind(tag)}"),
         };
         return length <= left ? length : throw TooShort((ulong)length, left);
     }
 
-    private static InvalidDataException NoField(ulong tag) => new($"tag {tag} names no field, or there is nothing behind it");
+    private static InvalidDataException NoField(ulong tag) => new($"tag {tag} is invalid or is not followed by a value");
 
-    private static InvalidDataException NoEnd() => new("a number without end");
+    private static InvalidDataException NoEnd() => new("a varint is truncated or too long");
 
-    private static InvalidDataException TooShort(ulong length, int left) => new($"a field of {length} bytes where {left} are left");
+    private static InvalidDataException TooShort(ulong length, int left) => new($"a field has a length of {length} bytes, but only {left} remain");
 }

@@ -3,10 +3,10 @@ using Membership.Grpc.Messages;
 
 namespace Membership.Grpc.Server;
 
-/// <summary>Gathers the methods that a generated service binds.</summary>
+/// <summary>Collects the methods that a generated gRPC service binds into a service definition.</summary>
 internal sealed class DefinitionBinder(ServerServiceDefinition.Builder definition) : ServiceBinderBase
 {
-    // Generated code gives no handler only where it describes a service without an instance.
+    // The handler is never null here: generated code passes null only when it describes a service without an instance.
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => definition.AddMethod(KnownFields.OfRequests(method), handler!);
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) => definition.AddMethod(KnownFields.OfRequests(method), handler!);

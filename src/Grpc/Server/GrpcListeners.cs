@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Membership.Grpc.Server;
 
-/// <summary>Kestrel as a gRPC server: what it listens on, and its limits.</summary>
+/// <summary>Configures Kestrel's listeners and limits for gRPC.</summary>
 public static class GrpcListeners
 {
     // ip(7), ipv6(7) and the kernel's in6.h.
@@ -21,17 +21,17 @@ public static class GrpcListeners
     private const int StreamWindowBytes = 1 << 20;
     private const int ConnectionWindowBytes = 4 << 20;
 
-    /// <summary>Calls of one connection at the same time; the next one waits at the client.</summary>
+    /// <summary>The maximum number of concurrent calls per connection. Further calls wait at the client.</summary>
     private const int MaxCallsPerConnection = 1000;
 
-    /// <summary>Header fields of one request; Kestrel refuses more, so that each call may be answered below it (<see cref="GrpcServerOptions.MaxHeaderBytes"/>).</summary>
+    /// <summary>Kestrel's limit for the headers of one request. It is far above <see cref="GrpcServerOptions.MaxHeaderBytes"/>, so that an oversized call normally gets a gRPC status instead of being rejected by Kestrel.</summary>
     private const int HeaderBytesMax = 1 << 20;
     private const int HeaderCountMax = 4096;
 
-    /// <summary>A request whose headers take longer ends its connection.</summary>
+    /// <summary>The timeout for receiving a request's headers. The connection is closed when it expires.</summary>
     private static readonly TimeSpan HeadersMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Sets the limits gRPC needs: silent and endless streams are ordinary.</summary>
+    /// <summary>Sets Kestrel's limits for gRPC, where idle and unbounded streams are normal.</summary>
     public static void ConfigureForGrpc(this KestrelServerOptions kestrel)
     {
         ArgumentNullException.ThrowIfNull(kestrel);
@@ -41,14 +41,14 @@ public static class GrpcListeners
         kestrel.Limits.MaxRequestBodySize = null;
         kestrel.Limits.MaxRequestHeadersTotalSize = HeaderBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = HeaderCountMax;
-        kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;   // one field beyond it ends the connection, and with it every other call there
+        kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;   // a larger field closes the connection, with all other calls on it
         kestrel.Limits.RequestHeadersTimeout = HeadersMax;
         kestrel.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
         kestrel.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         kestrel.Limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
     }
 
-    /// <summary>HTTP/2 on a Unix socket; each connection knows its peer. The file gets its mode before anyone can connect.</summary>
+    /// <summary>Listens for HTTP/2 on a Unix socket and records the peer credentials of each connection. The socket's file mode is set before any client can connect.</summary>
     public static void ListenGrpcUnix(this KestrelServerOptions kestrel, string path, ConnectionLimits limits, Action<string, string>? refused)
     {
         var gate = new ConnectionGate(limits);
@@ -70,11 +70,11 @@ public static class GrpcListeners
         });
     }
 
-    /// <summary>HTTP/2 without TLS on an address.</summary>
+    /// <summary>Listens for HTTP/2 without TLS on a TCP address.</summary>
     public static void ListenGrpcTcp(this KestrelServerOptions kestrel, IPEndPoint address) =>
         kestrel.Listen(address, listen => listen.Protocols = HttpProtocols.Http2);
 
-    /// <summary>Binds Unix sockets itself: removes what a dead server left, and sets the mode before the first connection is possible.</summary>
+    /// <summary>Customizes the binding of Unix sockets: removes a stale socket file, and sets the file mode before the first connection is possible.</summary>
     public static void ConfigureUnixSockets(this SocketTransportOptions transport, UnixFileMode mode)
     {
         ArgumentNullException.ThrowIfNull(transport);
@@ -83,7 +83,7 @@ public static class GrpcListeners
             : BindTcp(endPoint);
     }
 
-    /// <summary>Binds also to an address that this machine does not have yet: clients reach it there as soon as it comes.</summary>
+    /// <summary>Binds a TCP socket, even to an address that this host does not have yet (IP_FREEBIND). Clients can connect as soon as the address is assigned.</summary>
     public static Socket BindTcp(EndPoint endPoint)
     {
         if (endPoint is not IPEndPoint { Address: var address } || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
@@ -133,6 +133,6 @@ public static class GrpcListeners
             File.Delete(path);
             return;
         }
-        throw new IOException($"Another server listens on {path}. Stop it, or give this one another socket.");
+        throw new IOException($"Another server is already listening on {path}. Stop it, or choose another socket.");
     }
 }

@@ -5,27 +5,27 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Membership.Grpc.Tls;
 
-/// <summary>What a certificate may be used for.</summary>
+/// <summary>The purpose for which a certificate is issued.</summary>
 public enum CertificateUse
 {
-    /// <summary>A daemon: it serves, and calls other daemons.</summary>
+    /// <summary>A certificate for a daemon, which acts as both a server and a client of other daemons.</summary>
     Node,
 
-    /// <summary>A program or person that calls daemons.</summary>
+    /// <summary>A certificate for an application or person that calls daemons.</summary>
     Client,
 }
 
-/// <summary>A certificate with its private key, both as PEM text.</summary>
+/// <summary>A certificate and its private key, both as PEM text.</summary>
 public sealed record IssuedCertificate(string CertificatePem, string KeyPem, DateTime NotAfter, string SerialNumber);
 
-/// <summary>Makes authorities and certificates for mutual TLS: ECDSA over P-256 with SHA-256, everything else as TLS 1.3 wants it.</summary>
+/// <summary>Creates certificate authorities and certificates for mutual TLS. They use ECDSA P-256 with SHA-256 and meet the requirements of TLS 1.3.</summary>
 public static class CertificateAuthority
 {
-    // Clocks of machines differ; a certificate that begins in the future is refused.
+    // Certificates are backdated by this much, because clocks differ between hosts and a certificate that is not yet valid is rejected.
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(5);
     private const int SerialBytes = 16;
 
-    /// <summary>A new authority that signs itself and may vouch for nodes and clients, not for other authorities.</summary>
+    /// <summary>Creates a self-signed certificate authority. It can sign node and client certificates, but not intermediate CAs.</summary>
     public static IssuedCertificate Create(string name, DateTimeOffset now, TimeSpan lifetime)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -37,13 +37,13 @@ public static class CertificateAuthority
         return Pem(certificate, key);
     }
 
-    /// <summary>A new key and a certificate for it that the authority vouches for; it ends with the authority at the latest.</summary>
-    /// <param name="authority">With its private key.</param>
-    /// <param name="use">What the holder may do.</param>
-    /// <param name="name">Common name of the holder.</param>
-    /// <param name="alternatives">Addresses, URIs and DNS names of the holder; clients check a node's against the host they call.</param>
-    /// <param name="now">The certificate begins a little before.</param>
-    /// <param name="lifetime">Until it ends.</param>
+    /// <summary>Generates a key and issues a certificate for it, signed by the CA. The certificate expires no later than the CA.</summary>
+    /// <param name="authority">The CA certificate, including its private key.</param>
+    /// <param name="use">The purpose of the certificate.</param>
+    /// <param name="name">The common name of the subject.</param>
+    /// <param name="alternatives">The subject alternative names: IP addresses, URIs and DNS names. Clients verify a node's names against the host that they connect to.</param>
+    /// <param name="now">The current time. The validity period starts slightly earlier to allow for clock skew.</param>
+    /// <param name="lifetime">The time from now until the certificate expires.</param>
     public static IssuedCertificate Issue(
         X509Certificate2 authority, CertificateUse use, string name, IEnumerable<string> alternatives, DateTimeOffset now, TimeSpan lifetime)
     {
@@ -66,7 +66,7 @@ public static class CertificateAuthority
         return Pem(certificate, key);
     }
 
-    /// <summary>True for what <see cref="Issue"/> takes as an alternative name: an address, a URI with a scheme, or a DNS name.</summary>
+    /// <summary>Returns true if <see cref="Issue"/> accepts the text as a subject alternative name: an IP address, a URI with a scheme, or a DNS name.</summary>
     public static bool IsAlternative(string text) =>
         IPAddress.TryParse(text, out _) || IsUri(text) || Uri.CheckHostName(text) == UriHostNameType.Dns;
 
@@ -93,7 +93,7 @@ public static class CertificateAuthority
         return subject.Build();
     }
 
-    // RFC 5280, 4.1.2.2: positive, at most 20 bytes, not to be guessed.
+    // RFC 5280, 4.1.2.2: a serial number is positive and at most 20 bytes long. It is random so that it cannot be predicted.
     private static byte[] Serial()
     {
         var serial = RandomNumberGenerator.GetBytes(SerialBytes);

@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Membership.Grpc.Tls;
 
-/// <summary>What a certificate calls its holder: URIs and DNS names of the subject alternative name; without those the common name.</summary>
-/// <remarks>A common name beside alternative names is ignored, as RFC 6125 asks: the authority vouches for the alternative names.</remarks>
+/// <summary>Extracts the subject's names from a certificate: the URI and DNS subject alternative names, or the common name if there are none.</summary>
+/// <remarks>As RFC 6125 requires, the common name is ignored if alternative names are present, because those are the names that the CA certifies.</remarks>
 public static class CertificateNames
 {
     // RFC 5280, 4.2.1.6 (GeneralName): dNSName [2], uniformResourceIdentifier [6].
@@ -14,7 +14,7 @@ public static class CertificateNames
     private static readonly Asn1Tag Dns = new(TagClass.ContextSpecific, 2);
     private static readonly Asn1Tag Uri = new(TagClass.ContextSpecific, 6);
 
-    /// <summary>URIs first, then DNS names (in lower case); or the common name; or nothing.</summary>
+    /// <summary>Returns the URIs, followed by the DNS names in lower case. Without either, returns the common name, or an empty list if there is none.</summary>
     public static IReadOnlyList<string> Of(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
@@ -45,7 +45,7 @@ public static class CertificateNames
         }
         catch (Exception garbled) when (garbled is AsnContentException or CryptographicException)
         {
-            return [];   // nobody, rather than somebody by half a name
+            return [];   // return no names rather than names from a partly parsed extension
         }
         uris.AddRange(hosts);
         return uris;

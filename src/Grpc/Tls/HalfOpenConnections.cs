@@ -2,10 +2,10 @@ using System.Net.Sockets;
 
 namespace Membership.Grpc.Tls;
 
-/// <summary>Lets the kernel end a TCP connection whose other machine is gone without a word: power cut, cable, a packet filter.</summary>
+/// <summary>Makes the kernel close a half-open TCP connection, whose peer has vanished because of a power failure, a broken link or a firewall.</summary>
 public static class HalfOpenConnections
 {
-    /// <summary>After so much silence of the other kernel the connection ends. A process that is merely stopped does not count, its kernel answers.</summary>
+    /// <summary>The time without any response from the peer's kernel after which the connection is closed. A suspended peer process does not trigger this, because its kernel still responds.</summary>
     public static readonly TimeSpan CutAfter = TimeSpan.FromSeconds(5);
 
     // tcp(7)
@@ -15,7 +15,7 @@ public static class HalfOpenConnections
     private const int ProbeEachSeconds = 1;
     private const int Probes = 3;
 
-    /// <summary>Sets keep-alive probes after 2 s of silence and the user timeout, which bounds both them and data that nobody acknowledges.</summary>
+    /// <summary>Enables keep-alive probes after 2 s of idle time, and sets TCP_USER_TIMEOUT, which limits how long probes and data may stay unacknowledged.</summary>
     public static void Cut(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);

@@ -1,7 +1,7 @@
 namespace Membership.Grpc.Tls;
 
-/// <summary>The identity in three files, read again when one of them changed: certificates rotate without a restart.</summary>
-/// <remarks>Files that cannot be used change nothing: the identity before them stays, and the failure is told once per change. Safe for several threads.</remarks>
+/// <summary>Holds a TLS identity and reloads it when its certificate, key or CA file changes, so certificates can be rotated without a restart.</summary>
+/// <remarks>If the changed files cannot be used, the previous identity stays active and the failure is reported once per change. Thread-safe.</remarks>
 public sealed class TlsCredentials
 {
     private readonly Lock _gate = new();
@@ -14,13 +14,13 @@ public sealed class TlsCredentials
         (_files, _stamps, _current) = (files, stamps, identity);
     }
 
-    /// <summary>Told of each new identity.</summary>
+    /// <summary>Raised when a new identity has been loaded.</summary>
     public event Action<TlsIdentity>? Changed;
 
-    /// <summary>Told when changed files cannot be used.</summary>
+    /// <summary>Raised when the files have changed but cannot be used.</summary>
     public event Action<TlsFileException>? Refused;
 
-    /// <summary>What was read last and could be used.</summary>
+    /// <summary>The most recent identity that was loaded successfully.</summary>
     public TlsIdentity Current
     {
         get
@@ -29,16 +29,16 @@ public sealed class TlsCredentials
         }
     }
 
-    /// <summary>Reads the files for the first time.</summary>
-    /// <exception cref="TlsFileException">One of them cannot be used.</exception>
+    /// <summary>Loads the initial identity from the files.</summary>
+    /// <exception cref="TlsFileException">One of the files cannot be used.</exception>
     public static TlsCredentials Load(TlsFiles files)
     {
         ArgumentNullException.ThrowIfNull(files);
-        var stamps = StampsOf(files);   // before reading: what changes meanwhile is read again
+        var stamps = StampsOf(files);   // taken before reading, so that a concurrent change triggers a reload
         return new TlsCredentials(files, stamps, TlsIdentity.Load(files));
     }
 
-    /// <summary>Reads the files again if one of them changed since; costs three looks at the file system.</summary>
+    /// <summary>Reloads the files if any of them has changed, and returns the current identity. Each call checks the size and modification time of the three files.</summary>
     public TlsIdentity Refresh()
     {
         TlsIdentity? changed = null;
@@ -70,7 +70,7 @@ public sealed class TlsCredentials
 
     private readonly record struct FileStamp(long Length, DateTime Written)
     {
-        /// <summary>Of what is read, also where a link leads to it: that has a time of its own, which stays.</summary>
+        /// <summary>Returns the size and modification time of the file. The file is opened so that a symbolic link is followed, because the link's own time does not change with its target.</summary>
         public static FileStamp Of(string path)
         {
             try

@@ -1,27 +1,27 @@
 namespace Membership.Grpc.Tls;
 
-/// <summary>Where one side of mutual TLS keeps what it is and whom it believes; all three are PEM files.</summary>
+/// <summary>The paths of the three PEM files that one side of a mutual TLS connection needs: trusted CA certificates, its certificate and its key.</summary>
 public sealed record TlsFiles
 {
-    /// <summary>The environment variable that names <see cref="Authorities"/>, for <c>mbr</c> and the SDK.</summary>
+    /// <summary>The environment variable that sets <see cref="Authorities"/> for <c>mbr</c> and the SDK.</summary>
     public const string AuthoritiesVariable = "MBR_TLS_CA";
 
-    /// <summary>The environment variable that names <see cref="Certificate"/>.</summary>
+    /// <summary>The environment variable that sets <see cref="Certificate"/>.</summary>
     public const string CertificateVariable = "MBR_TLS_CERT";
 
-    /// <summary>The environment variable that names <see cref="Key"/>.</summary>
+    /// <summary>The environment variable that sets <see cref="Key"/>.</summary>
     public const string KeyVariable = "MBR_TLS_KEY";
 
-    /// <summary>Certificates of the authorities that may vouch for the other side, up to one that signs itself; no others are believed.</summary>
+    /// <summary>The file with the CA certificates that are trusted to sign the peer's certificate. It must include the self-signed root. No other CAs are trusted.</summary>
     public required string Authorities { get; init; }
 
-    /// <summary>The own certificate, followed by those between it and the authority, if any.</summary>
+    /// <summary>The file with the local certificate, followed by any intermediate CA certificates.</summary>
     public required string Certificate { get; init; }
 
-    /// <summary>The private key of the own certificate; readable by its owner alone.</summary>
+    /// <summary>The file with the private key of the local certificate. Only its owner may have access to it.</summary>
     public required string Key { get; init; }
 
-    /// <summary>The files that <see cref="AuthoritiesVariable"/>, <see cref="CertificateVariable"/> and <see cref="KeyVariable"/> name; null unless all three are set.</summary>
+    /// <summary>Reads the paths from <see cref="AuthoritiesVariable"/>, <see cref="CertificateVariable"/> and <see cref="KeyVariable"/>. Returns null unless all three are set.</summary>
     public static TlsFiles? FromEnvironment(Func<string, string?> environment)
     {
         ArgumentNullException.ThrowIfNull(environment);
@@ -34,9 +34,9 @@ public sealed record TlsFiles
     internal IEnumerable<string> All => [Authorities, Certificate, Key];
 }
 
-/// <summary>A certificate or key cannot be used; the message names the file and the remedy.</summary>
+/// <summary>Thrown when a certificate or key file cannot be used. The message gives the file and the remedy.</summary>
 public sealed class TlsFileException(string file, string message, Exception? innerException = null) : IOException(message, innerException)
 {
-    /// <summary>The file that is to be corrected.</summary>
+    /// <summary>The path of the file that needs to be corrected.</summary>
     public string File { get; } = file;
 }

@@ -5,11 +5,11 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Membership.Grpc.Tls;
 
-/// <summary>One side of mutual TLS as read from its files: the own certificate with its key, and the authorities it believes.</summary>
-/// <remarks>TLS 1.3 only, no session tickets (each handshake checks the certificate anew), no look-up over the network. Safe for several threads.</remarks>
+/// <summary>The loaded credentials for one side of mutual TLS: the local certificate with its key, and the trusted CA certificates.</summary>
+/// <remarks>Only TLS 1.3 is allowed. Session resumption is disabled, so every handshake validates the certificate, and validation makes no network requests. Thread-safe.</remarks>
 public sealed class TlsIdentity
 {
-    /// <summary>Of a PEM file; more is no certificate.</summary>
+    /// <summary>The maximum size of a PEM file in bytes.</summary>
     private const int FileBytesMax = 1 << 20;
 
     private readonly X509Certificate2Collection _authorities;
@@ -23,37 +23,37 @@ public sealed class TlsIdentity
         ExpiresAt = authorities.Concat(chain).Append(certificate).Min(each => each.NotAfter).ToUniversalTime();
     }
 
-    /// <summary>The own certificate.</summary>
+    /// <summary>The local certificate.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>When the first of the own certificate, those between it and the authority, and the authorities ends, in UTC.</summary>
+    /// <summary>The earliest expiry time, in UTC, among the local certificate, its intermediates and the trusted CA certificates.</summary>
     public DateTime ExpiresAt { get; }
 
-    /// <summary>Reads the three files.</summary>
-    /// <exception cref="TlsFileException">One of them cannot be used.</exception>
+    /// <summary>Loads the CA, certificate and key files.</summary>
+    /// <exception cref="TlsFileException">One of the files cannot be used.</exception>
     public static TlsIdentity Load(TlsFiles files)
     {
         ArgumentNullException.ThrowIfNull(files);
         var authorities = ReadCertificates(files.Authorities);
         if (!authorities.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData)))
-            throw new TlsFileException(files.Authorities, $"{files.Authorities}: has authorities between others only, and nobody can be vouched for without the one at the top, which signs itself. Add its certificate.");
+            throw new TlsFileException(files.Authorities, $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
         CheckMode(files.Key);
         var key = Read(files.Key);
         try
         {
             var own = X509Certificate2.CreateFromPem(Read(files.Certificate), key);
-            chain.RemoveAt(0);   // the first certificate of the file is the own one
+            chain.RemoveAt(0);   // the first certificate in the file is the local one; the rest are intermediates
             return new TlsIdentity(own, chain, authorities);
         }
         catch (Exception unusable) when (unusable is CryptographicException or ArgumentException)
         {
-            throw new TlsFileException(files.Key, $"{files.Key}: is not the private key, in PEM, of the certificate in {files.Certificate}: {unusable.Message} Give the two that were made together.", unusable);
+            throw new TlsFileException(files.Key, $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {unusable.Message} Use a matching certificate and key.", unusable);
         }
     }
 
-    /// <summary>For a server: the client must have a certificate that the authorities vouch for.</summary>
-    /// <param name="check">Told what is wrong with the client's certificate, or None; what it returns decides.</param>
+    /// <summary>Returns the TLS options for a server, which require a client certificate signed by a trusted CA.</summary>
+    /// <param name="check">Receives the validation errors of the client's certificate, or None. Its result decides whether the client is accepted.</param>
     public SslServerAuthenticationOptions ServerOptions(RemoteCertificateValidationCallback check) => new()
     {
         ServerCertificateContext = _context,
@@ -68,7 +68,7 @@ public sealed class TlsIdentity
         RemoteCertificateValidationCallback = check,
     };
 
-    /// <summary>For a client: the server must have a certificate for <paramref name="host"/> that the authorities vouch for.</summary>
+    /// <summary>Returns the TLS options for a client, which require a server certificate for <paramref name="host"/> signed by a trusted CA.</summary>
     public SslClientAuthenticationOptions ClientOptions(string host) => new()
     {
         TargetHost = host,
@@ -82,12 +82,12 @@ public sealed class TlsIdentity
         ApplicationProtocols = [SslApplicationProtocol.Http2],
     };
 
-    /// <summary>True when the authorities still vouch for a client's certificate, now.</summary>
+    /// <summary>Returns true if a client certificate is currently valid and signed by a trusted CA.</summary>
     public bool Vouches(X509Certificate2 client) => Vouches(client, null);
 
-    /// <summary>True when the authorities still vouch for a client's certificate, now.</summary>
-    /// <param name="client">Its certificate.</param>
-    /// <param name="between">What it sent beside that: the authorities between it and one of these.</param>
+    /// <summary>Returns true if a client certificate is currently valid and chains to a trusted CA through the given intermediates.</summary>
+    /// <param name="client">The client's certificate.</param>
+    /// <param name="between">The intermediate CA certificates that the client sent with its certificate.</param>
     public bool Vouches(X509Certificate2 client, X509Certificate2Collection? between)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -125,10 +125,10 @@ public sealed class TlsIdentity
         }
         catch (CryptographicException unusable)
         {
-            throw new TlsFileException(file, $"{file}: holds something that is no certificate: {unusable.Message} Give a PEM file.", unusable);
+            throw new TlsFileException(file, $"{file}: contains an invalid certificate: {unusable.Message} Use a PEM file.", unusable);
         }
         if (certificates.Count == 0)
-            throw new TlsFileException(file, $"{file}: holds no certificate in PEM (a block that begins with -----BEGIN CERTIFICATE-----). Give such a file.");
+            throw new TlsFileException(file, $"{file}: contains no PEM certificate (a block that begins with -----BEGIN CERTIFICATE-----). Use a PEM certificate file.");
         return certificates;
     }
 
@@ -137,12 +137,12 @@ public sealed class TlsIdentity
         try
         {
             if (new FileInfo(file) is { Exists: true, Length: > FileBytesMax })
-                throw new TlsFileException(file, $"{file}: is larger than {FileBytesMax} bytes. Is it a PEM file?");
+                throw new TlsFileException(file, $"{file}: is larger than {FileBytesMax} bytes. Check that the path points to a PEM file.");
             return System.IO.File.ReadAllText(file);
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new TlsFileException(file, $"{file}: does not exist. Make one with mbr ca issue, or correct the path.", missing);
+            throw new TlsFileException(file, $"{file}: does not exist. Create it with mbr ca issue, or correct the path.", missing);
         }
         catch (Exception failed) when (failed is UnauthorizedAccessException or IOException and not TlsFileException)
         {
@@ -156,6 +156,6 @@ public sealed class TlsIdentity
         if (OperatingSystem.IsWindows() || !System.IO.File.Exists(key)) return;
         var mode = System.IO.File.GetUnixFileMode(key);
         if ((mode & Others) != 0)
-            throw new TlsFileException(key, $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, so that others than its owner may use it. Run: chmod 0600 {key}");
+            throw new TlsFileException(key, $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {key}");
     }
 }

@@ -3,10 +3,9 @@ using System.Threading.Tasks.Sources;
 
 namespace Membership.Grpc.Unix;
 
-/// <summary>A connected Unix socket for HTTP/2 whose reads end on a thread of their own.</summary>
+/// <summary>A stream over a connected Unix socket for HTTP/2, whose reads complete on a dedicated thread.</summary>
 /// <remarks>
-/// .NET's event loop wakes a pool thread for each arrival, and the kernel wakes that loop also when the other end has only read something. Here one thread sleeps until data is there,
-/// and takes it to its HTTP/2 stream itself. Streams wake their readers on the pool, so no code of users runs on this thread.
+/// The .NET event loop wakes a pool thread whenever data arrives, and the kernel also wakes that loop when the peer has merely read data. To avoid these wakeups, one thread blocks until data is available and delivers it to the HTTP/2 stream directly. HTTP/2 streams wake their readers on the thread pool, so user code never runs on this thread.
 /// </remarks>
 internal sealed class PolledStream : Stream, IValueTaskSource<int>
 {
@@ -41,7 +40,7 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         set => throw new NotSupportedException();
     }
 
-    /// <summary>One at a time. Only disposing ends it early: HTTP/2 reads as long as the connection lasts.</summary>
+    /// <summary>Starts a read. Only one read may be pending, and only disposal cancels it, because HTTP/2 reads for as long as the connection is open.</summary>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -78,7 +77,7 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         if (disposing && !_isDisposed)
         {
             _isDisposed = true;
-            _inner.Dispose();   // ends the waiting for data, too
+            _inner.Dispose();   // also interrupts the reader thread's wait for data
             _asked.Release();
         }
         base.Dispose(disposing);
@@ -98,7 +97,7 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         }
     }
 
-    // What waits for the read goes on within SetResult, and has usually asked for the next one when that returns.
+    // The awaiting code continues synchronously inside SetResult, and has usually requested the next read by the time that call returns.
     private void ReadOnce()
     {
         int count;

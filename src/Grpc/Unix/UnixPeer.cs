@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Grpc.Unix;
 
-/// <summary>Who is at the other end of a Unix socket, as the kernel knows it (unix(7), SO_PEERCRED).</summary>
-/// <param name="ProcessId">Of the process that connected or listened; it may have ended since.</param>
-/// <param name="UserId">Effective user id at that moment.</param>
-/// <param name="GroupId">Effective group id at that moment; <see cref="GroupsOf"/> has the supplementary ones.</param>
+/// <summary>The credentials of the process at the other end of a Unix socket, as reported by the kernel (unix(7), SO_PEERCRED).</summary>
+/// <param name="ProcessId">The id of the process that connected or listened. That process may have exited since.</param>
+/// <param name="UserId">The effective user id of the process when it connected or listened.</param>
+/// <param name="GroupId">The effective group id at the same moment. <see cref="GroupsOf"/> returns the supplementary groups.</param>
 public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint GroupId)
 {
     // asm-generic/socket.h
@@ -19,13 +19,13 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
     private const int GroupsMax = 65536;
     private const int GroupsUsual = 64;
 
-    /// <summary>Of a socket that is not connected. The process is 0 then, but so it is for one in another PID namespace, a container for example.</summary>
+    /// <summary>The user id that the kernel reports for an unconnected socket. A process id of 0 cannot serve as this test, because a peer in another PID namespace, such as a container, also has it.</summary>
     private const uint NoUser = uint.MaxValue;
 
-    /// <summary>The effective user of this process.</summary>
+    /// <summary>The effective user id of the current process.</summary>
     public static uint OwnUserId => GetEffectiveUserId();
 
-    /// <summary>Null when the socket is no Unix socket, or not connected.</summary>
+    /// <summary>Returns the peer credentials of a socket, or null if it is not a connected Unix socket.</summary>
     public static UnixPeer? Of(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
@@ -40,7 +40,7 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
         return peer.UserId == NoUser ? null : peer;
     }
 
-    /// <summary>Supplementary groups of the process at the other end when it connected; empty when it has none, or the socket is no Unix socket.</summary>
+    /// <summary>Returns the supplementary groups that the peer process had when it connected. Empty if it has none or the socket is not a Unix socket.</summary>
     public static IReadOnlyList<uint> GroupsOf(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
@@ -48,7 +48,7 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
         return TryGroupsOf(socket, GroupsUsual) ?? TryGroupsOf(socket, GroupsMax) ?? [];
     }
 
-    // Null: there are more groups than room (ERANGE).
+    // Returns null if the peer has more groups than fit in the buffer (ERANGE).
     private static uint[]? TryGroupsOf(Socket socket, int room)
     {
         var bytes = new byte[room * sizeof(uint)];

@@ -5,14 +5,14 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>Every call passes here before its first message is read: its headers are bounded, and it is asked whether it may be made. When it has ended, it is told how.</summary>
+/// <summary>Middleware that runs before the first message of each call is read. It enforces the header size limit, authorizes the call, and reports the call's final status.</summary>
 internal sealed class CallGate(GrpcServerOptions options, RunningStreams streams)
 {
     public async Task InvokeAsync(HttpContext http, RequestDelegate next)
     {
         if (http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>() is not { Method: var method })
         {
-            await next(http).ConfigureAwait(false);   // the package answers that there is no such method
+            await next(http).ConfigureAwait(false);   // the gRPC package returns UNIMPLEMENTED
         }
         else if (TooLarge(http.Request.Headers) is { } large)
         {
@@ -20,7 +20,7 @@ internal sealed class CallGate(GrpcServerOptions options, RunningStreams streams
         }
         else if (method.Type == MethodType.Unary)
         {
-            // A single reply may still be finished while the server stops; a stream could last for ever.
+            // A unary call may finish while the server is stopping. Streaming calls are ended, because they could run forever.
             await CallAsync(http, method, next, CancellationToken.None).ConfigureAwait(false);
         }
         else if (streams.TryEnter())
@@ -28,7 +28,7 @@ internal sealed class CallGate(GrpcServerOptions options, RunningStreams streams
             try
             {
                 await CallAsync(http, method, next, streams.Stopping).ConfigureAwait(false);
-                if (streams.Stopping.IsCancellationRequested) await http.Response.CompleteAsync().ConfigureAwait(false);   // it has ended once its status is on its way
+                if (streams.Stopping.IsCancellationRequested) await http.Response.CompleteAsync().ConfigureAwait(false);   // the stream counts as ended only once its status has been sent
             }
             finally
             {
@@ -70,10 +70,10 @@ internal sealed class CallGate(GrpcServerOptions options, RunningStreams streams
         {
             foreach (string? value in values) bytes += name.Length + (value?.Length ?? 0);
         }
-        return bytes <= options.MaxHeaderBytes ? null : new Status(StatusCode.ResourceExhausted, $"The header fields of the call have {bytes} bytes, more than {options.MaxHeaderBytes}.");
+        return bytes <= options.MaxHeaderBytes ? null : new Status(StatusCode.ResourceExhausted, $"The call's headers are {bytes} bytes long, above the limit of {options.MaxHeaderBytes}.");
     }
 
-    /// <summary>A call that has nothing but an error to say puts it into the headers (gRPC over HTTP/2, "Trailers-Only").</summary>
+    /// <summary>Rejects a call by sending its status in the response headers (gRPC over HTTP/2, "Trailers-Only").</summary>
     private static void Refuse(HttpContext http, Status status, Metadata trailers)
     {
         var headers = http.Response.Headers;

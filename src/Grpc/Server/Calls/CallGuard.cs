@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>Around every handler: gives it the guarded call, and decides how the call ends.</summary>
+/// <summary>An interceptor that wraps every handler. It passes the handler a revocable call context and determines the call's final status.</summary>
 internal sealed class CallGuard(GrpcServerOptions options, ILogger<CallGuard> logger) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
@@ -55,10 +55,10 @@ internal sealed class CallGuard(GrpcServerOptions options, ILogger<CallGuard> lo
 
     private static async Task<bool> StreamAsync(GuardedContext call, ServerCallContext context, Func<Task> handle)
     {
-        // A client of a stream may wait for the headers before it sends, so they must not wait for the first reply.
+        // A streaming client may wait for the response headers before it sends anything, so send them now instead of with the first reply.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         await handle().ConfigureAwait(false);
-        // Replies that a handler ended because the server stops are not complete.
+        // If the handler returned because the server is stopping, the stream is incomplete and must not end with OK.
         return call.IsStopping && call.Status.StatusCode == StatusCode.OK ? throw new RpcException(GuardedContext.StoppingStatus) : true;
     }
 
@@ -75,7 +75,7 @@ internal sealed class CallGuard(GrpcServerOptions options, ILogger<CallGuard> lo
         }
         catch (Exception failure)
         {
-            // Whatever else came out of here, the package would log as an error.
+            // Throw only RpcException, because the gRPC package would log any other exception as an error.
             var told = Explain(failure, call, requests);
             call.Outcome = told.Status;
             throw told;
@@ -85,14 +85,14 @@ internal sealed class CallGuard(GrpcServerOptions options, ILogger<CallGuard> lo
     private RpcException Explain(Exception failure, GuardedContext call, IRequestReader? requests)
     {
         if (call.Revoked is { } revoked) return new RpcException(revoked);
-        if (call.Status.StatusCode == StatusCode.DeadlineExceeded) return new RpcException(call.Status);   // the package has told the client already
+        if (call.Status.StatusCode == StatusCode.DeadlineExceeded) return new RpcException(call.Status);   // the gRPC package has already sent this status
         if (call.IsAborted) return new RpcException(Status.DefaultCancelled);
         if (failure is OperationCanceledException && call.IsStopping) return new RpcException(GuardedContext.StoppingStatus);
         if (failure is RpcException chosen) return chosen;
-        // A connection that breaks fails the read first and aborts the call a moment later.
-        if (requests?.Threw(failure) == true) return new RpcException(failure is IOException ? Status.DefaultCancelled : new Status(StatusCode.Internal, "A request of the stream could not be read."));
+        // A broken connection fails the pending read first and aborts the call only a moment later.
+        if (requests?.Threw(failure) == true) return new RpcException(failure is IOException ? Status.DefaultCancelled : new Status(StatusCode.Internal, "A request message in the stream could not be read."));
 
-        var unknown = new Status(StatusCode.Unknown, $"The service failed with {failure.GetType().Name}; its log has the details.");
+        var unknown = new Status(StatusCode.Unknown, $"The service failed with {failure.GetType().Name}; see the server's log for details.");
         ServerLog.HandlerFailed(logger, failure, call.Method, call.Peer, unknown.StatusCode.ToString());
         return new RpcException(unknown);
     }

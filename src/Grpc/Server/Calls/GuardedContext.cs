@@ -7,14 +7,14 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>A call from before its first message is read. It also ends with the server or when it is revoked, and knows the peer of a Unix socket.</summary>
-/// <remarks>What only the package's context knows is there once the handler runs (<see cref="Attach"/>).</remarks>
+/// <summary>A call context that exists before the first message is read. It is also cancelled when the server stops or the call is revoked, and it exposes the Unix socket peer.</summary>
+/// <remarks>Values that come from the gRPC package's own context are available only once the handler runs (<see cref="Attach"/>).</remarks>
 internal sealed class GuardedContext : ServerCallContext, IDisposable
 {
-    /// <summary>How a stream ends that the server no longer serves.</summary>
-    public static readonly Status StoppingStatus = new(StatusCode.Unavailable, "The server is being stopped.");
+    /// <summary>The status of a streaming call that is ended because the server is stopping.</summary>
+    public static readonly Status StoppingStatus = new(StatusCode.Unavailable, "The server is shutting down.");
 
-    /// <summary>Where the package looks for it in a context that is not its own.</summary>
+    /// <summary>The UserState key under which the gRPC package looks for the HttpContext in a custom call context.</summary>
     private const string HttpContextKey = "__HttpContext";
 
     private readonly HttpContext _http;
@@ -31,7 +31,7 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
     {
         (_http, _stopping) = (http, stopping);
         (MethodCore, Type) = (method.FullName, method.Type);
-        // Taken now: after the call its connection's features belong to the next one.
+        // Capture these now, because the connection's features are reused for the next call after this one ends.
         UnixPeer = http.Features.Get<UnixPeerFeature>();
         Certificate = http.Connection.ClientCertificate;
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
@@ -46,29 +46,29 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
 
     public X509Certificate2? Certificate { get; }
 
-    /// <summary>How the call ended; until a handler has run: its request could not be read.</summary>
+    /// <summary>The final status of the call. The initial value applies if no handler ever runs because the request could not be read.</summary>
     public Status Outcome { get; set; } = new(StatusCode.Internal, "The request could not be read.");
 
-    /// <summary>What ends the call because its caller may no longer make it; null while he may.</summary>
+    /// <summary>The status with which the call was revoked, or null while the caller is still authorized.</summary>
     public Status? Revoked => _revoked?.Status;
 
-    /// <summary>The client is gone, or has given the call up.</summary>
+    /// <summary>True if the client has disconnected or cancelled the call.</summary>
     public bool IsAborted => _http.RequestAborted.IsCancellationRequested;
 
     public bool IsStopping => _stopping.IsCancellationRequested;
 
-    /// <summary>The context that belongs to one of the package.</summary>
-    public static GuardedContext Of(ServerCallContext inner) => inner.GetHttpContext().Features.Get<GuardedContext>()!;   // the gate lets no call pass without
+    /// <summary>Returns the instance that belongs to one of the gRPC package's call contexts.</summary>
+    public static GuardedContext Of(ServerCallContext inner) => inner.GetHttpContext().Features.Get<GuardedContext>()!;   // the middleware sets this feature for every call
 
-    /// <summary>The handler is about to run: from here on the package's context says what it knows.</summary>
+    /// <summary>Attaches the gRPC package's context just before the handler runs. The deadline, status and trailers then come from that context.</summary>
     public void Attach(ServerCallContext inner)
     {
         _inner = inner;
         foreach (var entry in _trailers) inner.ResponseTrailers.Add(entry);
-        _inherited = inner.CancellationToken.UnsafeRegister(static call => ((GuardedContext)call!).Cancel(), this);   // the deadline
+        _inherited = inner.CancellationToken.UnsafeRegister(static call => ((GuardedContext)call!).Cancel(), this);   // propagates the call's deadline
     }
 
-    /// <summary>Ends the call with a status, whatever its handler does.</summary>
+    /// <summary>Terminates the call with the given status, regardless of what its handler returns.</summary>
     public void Revoke(Status status)
     {
         _revoked = new RpcException(status);
@@ -79,11 +79,11 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
     {
         _unanswered = act;
 
-        // Only of a client that goes before the end of its answer this token tells, and of that one it does, though maybe when the call is long over.
+        // This token fires if and only if the client leaves before the response is complete, though possibly long after the call has ended.
         _http.RequestAborted.UnsafeRegister(static act => ((Action)act!)(), act);
     }
 
-    /// <summary>The package has ended the call: where it did so with an error, the client never sees what the handler had answered.</summary>
+    /// <summary>Called after the gRPC package has ended the call. If it ended with an error, the client never sees the handler's response, so the unanswered callback runs.</summary>
     public void End()
     {
         if (Status.StatusCode != StatusCode.OK) _unanswered?.Invoke();
@@ -129,11 +129,11 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
         set => Inner.WriteOptions = value;
     }
 
-    protected override IDictionary<object, object> UserStateCore => _http.Items!;   // HttpContext allows values that are null; nobody puts one there
+    protected override IDictionary<object, object> UserStateCore => _http.Items!;   // HttpContext allows null values, but none are stored
 
     protected override AuthContext AuthContextCore => ReadAuthContext();
 
-    private ServerCallContext Inner => _inner ?? throw new InvalidOperationException($"The handler of {MethodCore} does not run yet.");
+    private ServerCallContext Inner => _inner ?? throw new InvalidOperationException($"The handler of {MethodCore} has not started yet.");
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Inner.WriteResponseHeadersAsync(responseHeaders);
 
@@ -147,11 +147,11 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The call ended by itself meanwhile.
+            // The call has already ended.
         }
     }
 
-    // The package's own would throw in a handler for what a client garbled.
+    // Skips malformed binary headers. The gRPC package's implementation would throw for them inside the handler.
     private Metadata ReadHeaders()
     {
         var headers = new Metadata();
@@ -165,7 +165,7 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
         return headers;
     }
 
-    // Clients may leave the padding out (gRPC over HTTP/2, "Custom-Metadata").
+    // Clients may omit the base64 padding (gRPC over HTTP/2, "Custom-Metadata").
     private static byte[]? FromBase64(string text)
     {
         var bytes = new byte[text.Length];

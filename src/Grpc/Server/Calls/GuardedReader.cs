@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>The requests of a stream. Reading ends with the guarded call, unless the handler gives a token of its own, which it links to the call's.</summary>
+/// <summary>Reads the request messages of a stream. A read is cancelled together with the call, unless the handler passes its own token, which it must link to the call's token.</summary>
 internal sealed class GuardedReader<T>(IAsyncStreamReader<T> inner, CancellationToken ends) : IRequestReader, IAsyncStreamReader<T>
 {
     private Task<bool>? _last;
@@ -12,7 +12,7 @@ internal sealed class GuardedReader<T>(IAsyncStreamReader<T> inner, Cancellation
 
     public Task<bool> MoveNext(CancellationToken cancellationToken) => _last = inner.MoveNext(cancellationToken.CanBeCanceled ? cancellationToken : ends);
 
-    /// <summary>Ends what a handler still reads when it is over: Kestrel gives the pipe to the next call of the connection, which could not read from it then.</summary>
+    /// <summary>Cancels a read that is still pending after the handler has returned. Kestrel reuses the pipe for the connection's next call, which otherwise could not read from it.</summary>
     public async Task EndAsync(PipeReader pipe)
     {
         if (_last is not { IsCompleted: false } last) return;
@@ -23,9 +23,9 @@ internal sealed class GuardedReader<T>(IAsyncStreamReader<T> inner, Cancellation
     public bool Threw(Exception failure) => _last is { IsFaulted: true, Exception.InnerException: var thrown } && ReferenceEquals(thrown, failure);
 }
 
-/// <summary>Tells what the client is to blame for from what a service does wrong.</summary>
+/// <summary>Distinguishes failures caused by the client from failures in the service.</summary>
 internal interface IRequestReader
 {
-    /// <summary>True when this failure came from reading a request: the client is gone, or sent something that is none.</summary>
+    /// <summary>Returns true if the exception came from reading a request, which means that the client disconnected or sent a malformed message.</summary>
     bool Threw(Exception failure);
 }

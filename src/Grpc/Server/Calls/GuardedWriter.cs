@@ -3,8 +3,8 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>The replies of a stream. The package resets a call whose write is cancelled, and its client would never learn why it ended; here the write alone is given up.</summary>
-/// <remarks>A handler gives the same token each time, so that one registration serves all its messages.</remarks>
+/// <summary>Writes the replies of a stream so that cancellation abandons only the write. The gRPC package would reset the call instead, and the client would never receive its status.</summary>
+/// <remarks>A handler passes the same token for every write, so one cancellation registration serves all its messages.</remarks>
 internal sealed class GuardedWriter<T>(IServerStreamWriter<T> inner, PipeWriter output, CancellationToken ends) : IServerStreamWriter<T>, IDisposable
 {
     private CancellationToken _watched;
@@ -30,6 +30,6 @@ internal sealed class GuardedWriter<T>(IServerStreamWriter<T> inner, PipeWriter 
     {
         _watching.Dispose();
         _watched = token;
-        _watching = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);   // given in the same line
+        _watching = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);   // the state is the non-null argument passed here
     }
 }

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>The header <c>grpc-message</c>: UTF-8 with every byte outside printable ASCII, and '%', as %XX. Not one more: some clients decode no others.</summary>
+/// <summary>Encodes the <c>grpc-message</c> header: UTF-8 with '%' and every byte outside printable ASCII written as %XX. No other bytes are escaped, because some clients would not decode them.</summary>
 internal static class PercentEncoding
 {
     public static string Encode(string text)

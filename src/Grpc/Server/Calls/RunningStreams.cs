@@ -1,9 +1,8 @@
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>The streams under way, so that a stop can end them and wait until they have. Safe for several threads.</summary>
+/// <summary>Tracks the running streaming calls, so that shutdown can cancel them and wait until they have ended. Thread-safe.</summary>
 /// <remarks>
-/// They have to end before Kestrel stops: from then on it looks at a connection only when its client sends something,
-/// so that one whose last stream ends later, and whose client is silent, would hold up the stop for as long as it may take.
+/// The streams must end before Kestrel stops. A stopping Kestrel rechecks a connection only when its client sends data, so an idle connection whose last stream ends later would delay shutdown for the full timeout.
 /// </remarks>
 internal sealed class RunningStreams : IDisposable
 {
@@ -17,10 +16,10 @@ internal sealed class RunningStreams : IDisposable
         Stopping = _stopping.Token;
     }
 
-    /// <summary>Fires when the streams have to end.</summary>
+    /// <summary>Cancelled when the server is stopping and the streams must end.</summary>
     public CancellationToken Stopping { get; }
 
-    /// <summary>False: the server is being stopped, and the stream must not begin.</summary>
+    /// <summary>Registers a new stream. Returns false if the server is stopping, in which case the stream must not start.</summary>
     public bool TryEnter()
     {
         lock (_gate)
@@ -39,7 +38,7 @@ internal sealed class RunningStreams : IDisposable
         }
     }
 
-    /// <summary>Tells all streams to end, and returns when they have, or when <paramref name="limit"/> fires.</summary>
+    /// <summary>Cancels all streams and waits until they have ended or <paramref name="limit"/> is cancelled.</summary>
     public async Task EndAsync(CancellationToken limit)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);

@@ -2,19 +2,19 @@ using System.Globalization;
 
 namespace Membership.Grpc.Server.Connections;
 
-/// <summary>How many connections one listener takes.</summary>
-/// <param name="Max">In all. Too small: clients are refused; too large: whoever connects and waits fills the memory (about 50 KiB each).</param>
-/// <param name="MaxPerSource">From one address, or one user of a Unix socket.</param>
+/// <summary>The connection limits of one listener.</summary>
+/// <param name="Max">The maximum total number of connections. If too low, clients are rejected. If too high, idle connections can exhaust memory (about 50 KiB each).</param>
+/// <param name="MaxPerSource">The maximum number of connections from one IP address, or from one user on a Unix socket.</param>
 public sealed record ConnectionLimits(int Max = 1024, int MaxPerSource = 128);
 
-/// <summary>Counts the connections of one listener, in all and for each source. Safe for several threads.</summary>
+/// <summary>Enforces the total and per-source connection limits of one listener. Thread-safe.</summary>
 internal sealed class ConnectionGate(ConnectionLimits limits)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _sources = new(StringComparer.Ordinal);
     private int _count;
 
-    /// <summary>Connections now.</summary>
+    /// <summary>The current number of connections.</summary>
     public int Count
     {
         get
@@ -23,14 +23,14 @@ internal sealed class ConnectionGate(ConnectionLimits limits)
         }
     }
 
-    /// <summary>Counts one more until the result is disposed; null with the reason when a limit is reached.</summary>
+    /// <summary>Counts a new connection until the result is disposed. Returns null and the reason if a limit has been reached.</summary>
     public IDisposable? TryEnter(string source, out string why)
     {
         lock (_gate)
         {
             var ofSource = _sources.GetValueOrDefault(source);
-            why = _count >= limits.Max ? Text($"the listener has {limits.Max} connections, its limit")
-                : ofSource >= limits.MaxPerSource ? Text($"{source} has {limits.MaxPerSource} connections, the limit of one source")
+            why = _count >= limits.Max ? Text($"the listener has reached its limit of {limits.Max} connections")
+                : ofSource >= limits.MaxPerSource ? Text($"{source} has reached the per-source limit of {limits.MaxPerSource} connections")
                 : "";
             if (why.Length > 0) return null;
             _sources[source] = ofSource + 1;

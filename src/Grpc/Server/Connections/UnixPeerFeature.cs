@@ -2,6 +2,6 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Grpc.Server.Connections;
 
-/// <summary>On a connection: who connected, read once when it was accepted.</summary>
-/// <param name="Groups">Supplementary groups of the peer.</param>
+/// <summary>A connection feature with the credentials of the Unix socket peer, read once when the connection is accepted.</summary>
+/// <param name="Groups">The supplementary groups of the peer.</param>
 internal sealed record UnixPeerFeature(UnixPeer Peer, IReadOnlyList<uint> Groups);

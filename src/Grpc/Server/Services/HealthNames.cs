@@ -1,15 +1,15 @@
 namespace Membership.Grpc.Server.Services;
 
-/// <summary>Names under which a daemon reports its health, over HTTP and gRPC alike.</summary>
+/// <summary>The names of the daemon's health checks, used for both HTTP and gRPC.</summary>
 public static class HealthNames
 {
-    /// <summary>The server as a whole, in gRPC; the same as <see cref="Ready"/>.</summary>
+    /// <summary>The gRPC name for the overall health of the server. Equivalent to <see cref="Ready"/>.</summary>
     public const string Whole = "";
 
-    /// <summary>Process and event loop respond; never dependent on the cluster.</summary>
+    /// <summary>The liveness check: the process and its event loop respond. It never depends on the state of the cluster.</summary>
     public const string Live = "livez";
 
-    /// <summary>Joined, with a view installed.</summary>
+    /// <summary>The readiness check: the node has joined a ring and installed a view.</summary>
     public const string Ready = "readyz";
 
     public const string Ring = "ring";

@@ -13,44 +13,43 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Membership.Grpc.Server.Tls;
 
-/// <summary>HTTP/2 over mutual TLS on one address: who has no certificate of the authorities does not get past the handshake.</summary>
+/// <summary>Listens for HTTP/2 over mutual TLS on one address. The handshake fails unless the client has a certificate from a trusted CA.</summary>
 /// <remarks>
-/// The files of <paramref name="credentials"/> are looked at for each handshake. Connections that stand are cut when their certificate ends,
-/// or when the authorities that vouched for it are taken away.
+/// The files of <paramref name="credentials"/> are checked for changes at each handshake. An established connection is closed when its certificate expires or its CA is no longer trusted.
 /// </remarks>
 public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
 {
-    /// <summary>A handshake that takes longer is given up.</summary>
+    /// <summary>The timeout for a TLS handshake.</summary>
     public static readonly TimeSpan HandshakeMax = TimeSpan.FromSeconds(5);
 
     private static readonly object Between = new();
 
     private readonly ConcurrentDictionary<ConnectionContext, X509Certificate2> _open = new();
 
-    /// <summary>Where it listens; port 0 takes a free one.</summary>
+    /// <summary>The address to listen on. Port 0 selects a free port.</summary>
     public IPEndPoint Address { get; } = address;
 
-    /// <summary>Where set, only connections to an address of this network are served.</summary>
+    /// <summary>If set, only connections to a local address in this network are accepted.</summary>
     public IPNetwork? Within { get; init; }
 
-    /// <summary>Bounds of its connections, those in their handshake included.</summary>
+    /// <summary>The connection limits. Connections that are still in their handshake count towards them.</summary>
     public ConnectionLimits Limits { get; init; } = new();
 
-    /// <summary>Told of each connection that was refused: from where, and why. It must neither throw nor wait.</summary>
+    /// <summary>Called with the remote address and the reason when a connection is rejected. Must not throw or block.</summary>
     public Action<string, string>? Refused { get; init; }
 
-    /// <summary>Connections past their handshake.</summary>
+    /// <summary>The number of connections that have completed their handshake.</summary>
     public int Count => _open.Count;
 
-    /// <summary>Looks at the files now, and cuts connections whose certificate nobody vouches for any more.</summary>
+    /// <summary>Reloads the certificate files if they have changed, and closes the connections whose client certificate is no longer valid.</summary>
     public void Refresh()
     {
         var identity = credentials.Refresh();
         foreach (var (connection, certificate) in _open)
         {
             if (identity.Vouches(certificate, connection.Items.TryGetValue(Between, out var sent) ? (X509Certificate2Collection?)sent : null)) continue;
-            Refused?.Invoke(Remote(connection), $"its certificate ({certificate.Subject}) has ended, or none of the authorities vouches for it any more");
-            connection.Abort(new ConnectionAbortedException("The client's certificate is no longer good."));
+            Refused?.Invoke(Remote(connection), $"its certificate ({certificate.Subject}) has expired or is no longer signed by a trusted CA");
+            connection.Abort(new ConnectionAbortedException("The client's certificate is no longer valid."));
         }
     }
 
@@ -67,7 +66,7 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
                 var to = (connection.LocalEndPoint as IPEndPoint)?.Address;
                 if (Within is { } network && (to is null || !network.Contains(to)))
                 {
-                    Refused?.Invoke(Remote(connection), $"nobody is served at {to}");
+                    Refused?.Invoke(Remote(connection), $"the local address {to} is outside the configured network");
                     return;
                 }
                 using var entered = gate.TryEnter(source, out var why);
@@ -88,7 +87,7 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     {
         if (connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not { } certificate)
         {
-            Refused?.Invoke(Remote(connection), "it has no certificate");   // the handshake has seen to it already
+            Refused?.Invoke(Remote(connection), "it has no certificate");   // defensive: the handshake already requires a certificate
             return;
         }
         _open[connection] = certificate;
@@ -106,14 +105,14 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     {
         if (errors == SslPolicyErrors.None)
         {
-            // Said in the handshake, and nowhere else. The chain and its certificates end with this call.
+            // The intermediate certificates are sent only in the handshake. Copy them, because the chain is disposed when this callback returns.
             connection.Items[Between] = new X509Certificate2Collection((X509Certificate2[])[.. chain!.ChainElements.Skip(1).SkipLast(1).Select(static element => X509CertificateLoader.LoadCertificate(element.Certificate.RawDataMemory.Span))]);
             return true;
         }
 
         var why = certificate is null
             ? "it has no certificate"
-            : $"its certificate ({certificate.Subject}) is not good: {string.Join("; ", chain?.ChainStatus.Select(status => status.StatusInformation.TrimEnd('.', ' ', '\n')) ?? [errors.ToString()])}";
+            : $"its certificate ({certificate.Subject}) is not valid: {string.Join("; ", chain?.ChainStatus.Select(status => status.StatusInformation.TrimEnd('.', ' ', '\n')) ?? [errors.ToString()])}";
         Refused?.Invoke(Remote(connection), why);
         return false;
     }
