@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-/// <summary>A token that Ctrl-C and SIGTERM cancel, so that a sample can leave its groups before it ends.</summary>
+/// <summary>Provides a token that is canceled by Ctrl-C or SIGTERM, so that a sample can leave its groups before it exits.</summary>
 internal sealed class UntilStopped : IDisposable
 {
     private readonly CancellationTokenSource _source = new();

@@ -1,4 +1,4 @@
-// A chat over a group: everybody sees the same lines in the same order, and who came and went between them.
+// A chat built on a process group. All members see the same messages, joins and leaves in the same order.
 using System.Text;
 using Membership.Client;
 
@@ -17,7 +17,7 @@ try
         Console.WriteLine(update switch
         {
             GroupUpdate.Message message => message.Text,
-            GroupUpdate.MembersChanged changed => $"* {changed.Members.Count} here{Names(" came", changed.Joined)}{Names(" went", changed.Left)}",
+            GroupUpdate.MembersChanged changed => $"* {changed.Members.Count} here{Names(" joined", changed.Joined)}{Names(" left", changed.Left)}",
             GroupUpdate.Interrupted interrupted => $"* lines may be missing here: {interrupted.Cause.Message}",
             _ => "",
         });
@@ -32,7 +32,7 @@ await typing;
 async Task SendLinesAsync()
 {
     await Task.Yield();
-    // Input that ends (a pipe) ends the typing, not the listening.
+    // At the end of input (a pipe), the sample stops sending but keeps receiving.
     while (!stop.Token.IsCancellationRequested && await ReadLineAsync() is { } line)
     {
         try
@@ -50,7 +50,7 @@ async Task<string?> ReadLineAsync()
 {
     try
     {
-        return await Task.Run(Console.ReadLine).WaitAsync(stop.Token);   // a terminal cannot be read with a token
+        return await Task.Run(Console.ReadLine).WaitAsync(stop.Token);   // Console reads do not support cancellation.
     }
     catch (OperationCanceledException)
     {

@@ -1,4 +1,4 @@
-// One of several processes leads: the one that has the lock, for as long as it can prove that nobody else has it.
+// Leader election: the process that holds the lock is the leader for as long as its lease is valid.
 using Membership.Client;
 
 string name = args.Length > 0 ? args[0] : "leader";
@@ -10,7 +10,7 @@ try
 }
 catch (OperationCanceledException)
 {
-    // It was stopped.
+    // Ctrl-C or SIGTERM stopped the sample.
 }
 
 static async Task LeadAsync(HeldLock held, CancellationToken cancellationToken)
@@ -18,7 +18,7 @@ static async Task LeadAsync(HeldLock held, CancellationToken cancellationToken)
     Console.WriteLine("leading");
     while (!cancellationToken.IsCancellationRequested)
     {
-        // The leader's work, each step with held.FencingToken, stands here.
+        // Do the leader's work here, and pass held.FencingToken with each step.
         await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-/// <summary>A file that all programs see, a line for each entry: the token it was written with, and the balance. Stands for a database: there the same check is the condition of an UPDATE.</summary>
+/// <summary>A shared ledger file with one line per entry: the writer's fencing token and the balance. It stands in for a database, where the token check would be the condition of an UPDATE.</summary>
 internal sealed class LedgerStore(string path)
 {
     public long Read()
@@ -9,7 +9,7 @@ internal sealed class LedgerStore(string path)
         return Last(file).Balance;
     }
 
-    /// <summary>False: somebody with a higher token has written.</summary>
+    /// <summary>Appends an entry. Returns false if a writer with a higher fencing token has already written.</summary>
     public bool Append(long balance, ulong token)
     {
         using var file = Open();
@@ -27,7 +27,7 @@ internal sealed class LedgerStore(string path)
             : (0, 0);
     }
 
-    /// <summary>The check and the entry are one step: nobody else has the file open meanwhile.</summary>
+    /// <summary>Opens the file exclusively, so that the token check and the write are atomic.</summary>
     private FileStream Open()
     {
         while (true)

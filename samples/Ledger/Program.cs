@@ -1,4 +1,4 @@
-// Programs on several machines write one ledger, one at a time. The store takes no entry of a program that has lost the lock, also when that does not know it yet.
+// Processes on several nodes take turns writing to one ledger. The store rejects a writer that has lost the lock, even if the writer has not noticed yet.
 using Membership.Client;
 
 var store = new LedgerStore(args[0]);
@@ -11,7 +11,7 @@ try
         await using var held = await client.Locks.AcquireAsync("ledger", stop.Token);
         Console.WriteLine($"has the lock, token {held.FencingToken}");
         var balance = store.Read();
-        await Task.Delay(TimeSpan.FromMilliseconds(100), CancellationToken.None);   // work; a program that is frozen here wakes when another one has the lock
+        await Task.Delay(TimeSpan.FromMilliseconds(100), CancellationToken.None);   // Simulated work. A process paused here resumes after another has acquired the lock.
         Console.WriteLine(store.Append(balance + 1, held.FencingToken) ? $"balance {balance + 1}" : $"refused, token {held.FencingToken}");
     }
 }

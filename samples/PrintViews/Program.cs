@@ -1,10 +1,10 @@
-// Prints who is in and whether this side has quorum, now and on every change, through restarts of the daemon.
+// Prints the cluster members and the quorum state at startup and on every change, across daemon restarts.
 using Membership.Client;
 
 using var stop = new UntilStopped();
 await using var client = MembershipClient.Create(new MembershipClientOptions
 {
-    ConnectFor = Timeout.InfiniteTimeSpan,   // wait for a daemon that is not there yet
+    ConnectFor = Timeout.InfiniteTimeSpan,   // Wait for the daemon if it is not running yet.
     ConnectionChanged = state => Console.WriteLine(state.IsConnected ? "connected" : $"not connected: {state.Failure?.Message}"),
 });
 
@@ -21,7 +21,7 @@ async Task PrintViewsAsync()
 {
     await foreach (var view in client.WatchViewsAsync(cancellationToken: stop.Token))
     {
-        if (view.Transitional) continue;   // on the way from one view to the next
+        if (view.Transitional) continue;   // A transitional view is only a step between two regular views.
         Console.WriteLine($"view {view.Id} members={string.Join(',', view.Members.Select(member => member.Name))}");
     }
 }

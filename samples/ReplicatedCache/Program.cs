@@ -1,4 +1,4 @@
-// A dictionary that every member has: changes travel as ordered messages, a joiner gets the state from a member that has it.
+// A dictionary replicated to every group member. Changes are totally ordered messages, and a joining member receives a snapshot.
 using System.Text.Json;
 using Membership.Client;
 
@@ -33,5 +33,5 @@ async Task ReadCommandsAsync()
     }
 }
 
-// Nobody waits for the receipt: the message itself comes back in the one order, and that is when it counts.
+// There is no need to await the receipt: the change takes effect when the message is delivered back in the total order.
 async Task SendAsync(Operation operation) => await group.PostAsync(JsonSerializer.SerializeToUtf8Bytes(operation), cancellationToken: stop.Token);

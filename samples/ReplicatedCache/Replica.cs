@@ -1,25 +1,25 @@
 using System.Text.Json;
 using Membership.Client;
 
-/// <summary>A change (key and value, or no value to remove it), or the whole state for those that lack it.</summary>
-/// <param name="Key">What changes.</param>
-/// <param name="Value">Null: it goes.</param>
-/// <param name="State">The state at a change of members.</param>
-/// <param name="For">Whom the state is for, and how many changes of members each of them had seen at that place.</param>
+/// <summary>A replicated message: either a change to one key, or a snapshot for members that lack the state.</summary>
+/// <param name="Key">The key to change.</param>
+/// <param name="Value">The new value, or null to remove the key.</param>
+/// <param name="State">The snapshot, taken at a membership change.</param>
+/// <param name="For">The snapshot's recipients, each with the number of membership changes that it had seen when the snapshot was taken.</param>
 internal sealed record Operation(string? Key, string? Value, SortedDictionary<string, string>? State, Dictionary<string, int>? For);
 
-/// <summary>The state of one member. Pure: updates go in, what is to be sent comes out.</summary>
+/// <summary>One member's copy of the state. Performs no I/O: it takes group updates and returns the messages to send.</summary>
 internal sealed class Replica
 {
-    private readonly Dictionary<Member, int> _waiting = [];   // members without the state: changes of members since they came
-    private readonly List<Operation> _held = [];              // what came since the last change, while this one waits itself
+    private readonly Dictionary<Member, int> _waiting = [];   // Members without the state, and the membership changes since each joined.
+    private readonly List<Operation> _held = [];              // Changes since the last membership change, buffered until the snapshot arrives.
     private SortedDictionary<string, string> _state = [];
-    private List<Member> _elders = [];                        // of whom one may have the state this one waits for
+    private List<Member> _elders = [];                        // Members that may have the state that this member is waiting for.
     private Member _self;
 
     public bool IsComplete => !_waiting.ContainsKey(_self);
 
-    /// <summary>Returns the state to be sent to those that wait for it, where this member is the one to do it.</summary>
+    /// <summary>Applies a group update. Returns a snapshot if this member must send one to waiting members.</summary>
     public Operation? Apply(GroupUpdate update)
     {
         if (update is GroupUpdate.MembersChanged changed) return ChangeMembers(changed);
@@ -36,7 +36,7 @@ internal sealed class Replica
     private Operation? ChangeMembers(GroupUpdate.MembersChanged changed)
     {
         _self = changed.Self;
-        // After a split two states meet: that of the side with the first member stays, everybody else begins anew.
+        // When partitions merge, the one with the first member keeps its state. All other members need a snapshot.
         bool beginsAnew = changed.IsOwnJoin || changed.Joined.Contains(changed.Members[0]);
         if (beginsAnew)
         {
@@ -51,9 +51,9 @@ internal sealed class Replica
         foreach (var member in changed.Left) _waiting.Remove(member);
         _elders.RemoveAll(changed.Left.Contains);
 
-        // Nobody is left who could have it: the first of those who wait goes on with what it has.
+        // If no possible donor is left, the first waiting member continues with the state it has.
         if (!IsComplete && _elders.Count == 0 && changed.Members[0] == _self) Complete();
-        _held.Clear();   // the state comes as of this change, or a later one
+        _held.Clear();   // The snapshot will be taken at this membership change or a later one.
         foreach (var member in _waiting.Keys.ToList()) _waiting[member]++;
 
         bool isDonor = IsComplete && _waiting.Count > 0 && changed.Members.First(member => !_waiting.ContainsKey(member)) == _self;
@@ -65,7 +65,7 @@ internal sealed class Replica
         var reached = _waiting.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
         if (reached.Contains(_self))
         {
-            _state = snapshot.State!;   // not null: the caller has looked
+            _state = snapshot.State!;   // The caller checked for null.
             Complete();
         }
         foreach (var member in reached) _waiting.Remove(member);

@@ -1,4 +1,4 @@
-// The cluster runs this in one program at a time, and in another one when that is lost.
+// A singleton service: the cluster runs it in one process at a time and fails it over when that process is lost.
 using System.Diagnostics;
 using Membership.Client;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,7 +14,7 @@ internal sealed class Report : IFailoverConsumer
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            Console.WriteLine($"report {hold.Number} works {Stopwatch.GetTimestamp()}");   // a store would refuse lower numbers than the highest it has seen
+            Console.WriteLine($"report {hold.Number} works {Stopwatch.GetTimestamp()}");   // A real store would reject numbers below the highest it has seen.
             await Task.Delay(TimeSpan.FromMilliseconds(50), cancellationToken);
         }
     }

@@ -1,4 +1,4 @@
-// Members share work without asking each other: everybody sees tasks and members in one order, so everybody computes the same owner.
+// Group members distribute tasks without negotiating. All see tasks and membership changes in the same order, so all compute the same owner.
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;
@@ -6,7 +6,7 @@ using Membership.Client;
 using var stop = new UntilStopped();
 await using var client = MembershipClient.Create();
 await using var group = await client.JoinAsync(args.Length > 0 ? args[0] : "work", cancellationToken: stop.Token);
-var open = new List<WorkItem>();   // announced and not reported done, in the one order
+var open = new List<WorkItem>();   // Tasks that were announced but not completed, in total order.
 var submitting = SubmitAsync();
 
 try
@@ -32,10 +32,10 @@ async Task HandleAsync(GroupUpdate update)
             open.RemoveAll(known => known.Name == message.Text[5..]);
             break;
         case GroupUpdate.MembersChanged changed when changed.IsOwnJoin:
-            open.Clear();   // others know what was announced before
+            open.Clear();   // Tasks announced before this join are left to the other members.
             break;
         case GroupUpdate.MembersChanged changed:
-            // What a member has left undone falls to another of those who were there when it was announced.
+            // A departed member's open tasks are reassigned among the members that were present when each task was announced.
             foreach (var orphan in open.Where(known => known.Remove(changed.Left)).ToList()) await WorkIfMineAsync(orphan);
             break;
     }
@@ -44,7 +44,7 @@ async Task HandleAsync(GroupUpdate update)
 async Task WorkIfMineAsync(WorkItem item)
 {
     if (item.Owner != group.Self) return;
-    Console.WriteLine($"did {item.Name}");   // the work itself; a crash before the next line repeats it elsewhere
+    Console.WriteLine($"did {item.Name}");   // Do the work here. After a crash before the next line, another member repeats it.
     await group.PostAsync(Encoding.UTF8.GetBytes($"done {item.Name}"), cancellationToken: stop.Token);
 }
 
@@ -55,14 +55,14 @@ async Task SubmitAsync()
         await group.SendAsync(Encoding.UTF8.GetBytes($"do {name}"), cancellationToken: stop.Token);
 }
 
-/// <summary>A task, who does it, and who else could: the members at its place of the order that are still there.</summary>
+/// <summary>A task with its owner and the candidates: the remaining members of those present when the task was announced.</summary>
 internal sealed class WorkItem(string name, List<Member> members)
 {
     public string Name => name;
 
     public Member Owner { get; private set; } = OwnerOf(name, members);
 
-    /// <summary>True: its owner has left and it is somebody else's now.</summary>
+    /// <summary>Removes departed members. Returns true if the owner was among them and the task was reassigned.</summary>
     public bool Remove(IReadOnlyList<Member> left)
     {
         members.RemoveAll(left.Contains);
@@ -71,7 +71,7 @@ internal sealed class WorkItem(string name, List<Member> members)
         return true;
     }
 
-    // The same in every process, unlike string.GetHashCode.
+    // SHA-256 gives the same result in every process, unlike string.GetHashCode.
     private static Member OwnerOf(string name, List<Member> members) =>
         members[(int)(BitConverter.ToUInt32(SHA256.HashData(Encoding.UTF8.GetBytes(name))) % (uint)members.Count)];
 }

@@ -1,17 +1,17 @@
 namespace Membership.Client;
 
-/// <summary>How often a program asks for more time while it works on what others may get.</summary>
+/// <summary>Computes how often a client renews the lease on its locks or resources.</summary>
 internal static class AskPace
 {
-    /// <summary>The time left is asked for again when this part of it has passed.</summary>
+    /// <summary>A lease is renewed after its duration divided by this number.</summary>
     private const int Share = 8;
 
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(1);
 
-    /// <summary>Also before there was an answer.</summary>
+    /// <summary>The minimum renewal interval, also used before the first lease arrives.</summary>
     public static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The pause after an answer that gave so much time.</summary>
+    /// <summary>Returns the delay until the next renewal of a lease of the given duration.</summary>
     public static TimeSpan Of(TimeSpan given)
     {
         var pause = given / Share;

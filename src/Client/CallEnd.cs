@@ -2,10 +2,10 @@ using Grpc.Core;
 
 namespace Membership.Client;
 
-/// <summary>Tells a call that has ended from a defect, where a write fails. Why the call ended only its reading side knows.</summary>
+/// <summary>Distinguishes a write that failed because the gRPC call ended from a bug. Only the reading side learns why the call ended.</summary>
 internal static class CallEnd
 {
-    /// <summary>True: the call has ended under the write. gRPC passes some failures of the connection on as they are.</summary>
+    /// <summary>Returns true if the exception means that the call ended during the write. gRPC passes some connection errors through unwrapped.</summary>
     public static bool IsSeenIn(Exception failure) =>
         failure is RpcException or IOException or HttpRequestException or ObjectDisposedException or InvalidOperationException;
 }

@@ -4,8 +4,8 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>What the SDK reports of itself to whoever listens: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Membership.Client</c>.</summary>
-/// <remarks>Spans are for calls and joins, never for single messages; those are counted.</remarks>
+/// <summary>The SDK's tracing and metrics: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Membership.Client</c>.</summary>
+/// <remarks>Calls and group joins create spans. Individual messages are only counted.</remarks>
 /// <example>
 /// <code>
 /// builder.Services.AddOpenTelemetry()
@@ -15,28 +15,28 @@ namespace Membership.Client;
 /// </example>
 public static class ClientTelemetry
 {
-    /// <summary>Of the activity source and the meter.</summary>
+    /// <summary>The name of the SDK's activity source and meter.</summary>
     public const string Name = "Membership.Client";
 
     private static readonly string? Version = typeof(ClientTelemetry).Assembly.GetName().Version?.ToString(3);
     private static readonly ActivitySource Activities = new(Name, Version);
     private static readonly Meter Meter = new(Name, Version);
     private static readonly Histogram<double> CallDuration = Meter.CreateHistogram<double>(
-        "membership.client.call.duration", "s", "Time of one call to the daemon, or of joining a group.");
+        "membership.client.call.duration", "s", "Duration of a call to the daemon or of a group join.");
     private static readonly UpDownCounter<long> Connections = Meter.CreateUpDownCounter<long>(
-        "membership.client.connected", "{connection}", "Group sessions that are open now.");
+        "membership.client.connected", "{connection}", "Group sessions that are currently open.");
     private static readonly Counter<long> Interruptions = Meter.CreateCounter<long>(
         "membership.client.disconnects", "{disconnect}", "Group sessions that were lost, by reason.");
     private static readonly UpDownCounter<long> Queue = Meter.CreateUpDownCounter<long>(
-        "membership.client.queue", "By", "Group updates that came and were not read yet.");
+        "membership.client.queue", "By", "Size of the group updates that were received but not yet read.");
     private static readonly Counter<long> SentMessages = Meter.CreateCounter<long>(
-        "membership.message.sent", "{message}", "Group messages that have their receipt, by delivery.");
+        "membership.message.sent", "{message}", "Sent group messages confirmed by a receipt, by delivery level.");
     private static readonly Counter<long> FailedMessages = Meter.CreateCounter<long>(
-        "membership.message.failed", "{message}", "Group messages that failed, by whether it is known that nobody got them.");
+        "membership.message.failed", "{message}", "Group messages that failed to send, by whether the outcome is indeterminate.");
     private static readonly Counter<long> DeliveredMessages = Meter.CreateCounter<long>(
-        "membership.message.delivered", "{message}", "Group messages that came, by delivery.");
+        "membership.message.delivered", "{message}", "Group messages received, by delivery level.");
     private static readonly Histogram<double> DeliveryDuration = Meter.CreateHistogram<double>(
-        "membership.message.delivery.duration", "s", "From sending a group message to its receipt, by delivery.");
+        "membership.message.delivery.duration", "s", "Time from sending a group message to its receipt, by delivery level.");
     private static readonly Counter<long> BackgroundFailures = Meter.CreateCounter<long>(
         "membership.client.background.failures", "{exception}", "Exceptions that no caller could receive, by type.");
 
@@ -66,7 +66,7 @@ public static class ClientTelemetry
     internal static void Failed(GroupSendException failure) =>
         FailedMessages.Add(1, new("reason", Word(failure.Reason)), new("indeterminate", failure.IsIndeterminate));
 
-    /// <summary>Counts an exception of background work or of an application's callback, and records it as a span.</summary>
+    /// <summary>Counts an exception from background work or an application callback, and records it as a span.</summary>
     internal static void BackgroundFailed(Exception failure)
     {
         BackgroundFailures.Add(1, new KeyValuePair<string, object?>("error.type", failure.GetBaseException().GetType().FullName));
@@ -74,7 +74,7 @@ public static class ClientTelemetry
         activity?.AddException(failure).SetStatus(ActivityStatusCode.Error, failure.Message);
     }
 
-    /// <summary>Runs one operation as a span and measures it.</summary>
+    /// <summary>Runs an operation in a tracing span and records its duration and outcome.</summary>
     internal static async Task<T> ObserveAsync<T>(string operation, Func<Task<T>> run, string? group = null)
     {
         using var activity = Activities.StartActivity($"membership {operation.ToLowerInvariant()}", ActivityKind.Client);

@@ -2,23 +2,23 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>How far a watch of views or quorum has come: what to ask for after a reconnect, and what of the answer is new.</summary>
+/// <summary>Tracks the progress of a view or quorum watch, to resume it after a reconnect and to filter out duplicates.</summary>
 internal sealed class RevisionCursor(ulong afterRevision)
 {
-    /// <summary>The last one given out, or the one the caller asked to continue after.</summary>
+    /// <summary>The last revision returned to the caller, or the one after which the caller asked to resume.</summary>
     public ulong Revision { get; private set; } = afterRevision;
 
-    /// <summary>Of the daemon that counted; empty until known.</summary>
+    /// <summary>The incarnation id of the daemon that issued the revision. Empty until known.</summary>
     public string Boot { get; private set; } = "";
 
-    /// <summary>False: the record was given out before, or the response has none.</summary>
-    /// <param name="boot">Of the response; empty where it says nothing.</param>
-    /// <param name="revision">Of the record in the response; 0: there is none.</param>
+    /// <summary>Advances the cursor. Returns false if the response has no record or the record was already returned.</summary>
+    /// <param name="boot">The incarnation id in the response, or empty if it has none.</param>
+    /// <param name="revision">The revision of the record in the response, or 0 if there is no record.</param>
     public bool IsNew(string boot, ulong revision)
     {
         if (boot.Length > 0 && boot != Boot)
         {
-            // Another daemon life counts from one again.
+            // A restarted daemon counts revisions from 1 again.
             if (Boot.Length > 0) Revision = 0;
             Boot = boot;
         }
@@ -28,18 +28,18 @@ internal sealed class RevisionCursor(ulong afterRevision)
     }
 }
 
-/// <summary>How far a subscription has come, and the fields a daemon sends only when they change.</summary>
+/// <summary>Tracks the progress of a ring subscription, and the message fields that the daemon sends only when they change.</summary>
 internal sealed class RingCursor(SubscribeOptions options)
 {
     private readonly Dictionary<uint, string> _boots = [];
     private string _ringId = "";
 
-    /// <summary>The last one given out, or the one the caller asked to continue after.</summary>
+    /// <summary>The last position returned to the caller, or the one after which the caller asked to resume.</summary>
     public ulong Position { get; private set; } = options.AfterPosition;
 
     public string Boot { get; private set; } = options.Boot;
 
-    /// <summary>A new stream repeats what it had left out.</summary>
+    /// <summary>Creates the request for a new stream and clears the cached fields, which a new stream sends again.</summary>
     public SubscribeRequest NextRequest()
     {
         _ringId = "";
@@ -53,7 +53,7 @@ internal sealed class RingCursor(SubscribeOptions options)
         };
     }
 
-    /// <summary>The events that are new, completed; throws when there is a gap before them.</summary>
+    /// <summary>Returns the new events with omitted fields filled in. Throws if there is a gap before them.</summary>
     public IReadOnlyList<RingEvent> Accept(SubscribeResponse response)
     {
         CheckBoot(response);
@@ -75,7 +75,7 @@ internal sealed class RingCursor(SubscribeOptions options)
         return accepted;
     }
 
-    /// <summary>Throws when the events just given out were the last before a cut.</summary>
+    /// <summary>Throws if the daemon disconnected the subscription after the events just returned.</summary>
     public void ThrowIfCut()
     {
         if (_pendingCut is { } cut) throw CutException(cut);
@@ -90,7 +90,7 @@ internal sealed class RingCursor(SubscribeOptions options)
         bool saysSo = response.Events.Count > 0 && response.Events[0].EventCase is RingEvent.EventOneofCase.Cut;
         if (continues && !saysSo)
         {
-            throw new SubscriptionCutException(0, Position, $"The daemon was restarted: what came after position {Position} of its former life is lost to this reader.");
+            throw new SubscriptionCutException(0, Position, $"The daemon restarted. This subscription missed the events after position {Position} of the previous run.");
         }
         Boot = response.Boot;
     }
@@ -100,7 +100,7 @@ internal sealed class RingCursor(SubscribeOptions options)
         bool follows = Position == 0 || options.ViewsOnly || ringEvent.Position == Position + 1;
         if (follows) return;
         throw new SubscriptionCutException(
-            ringEvent.Position - 1, Position, $"The daemon continued at position {ringEvent.Position} after {Position}: what lies between is lost to this reader.");
+            ringEvent.Position - 1, Position, $"The daemon skipped to position {ringEvent.Position} after {Position}. This subscription missed the events in between.");
     }
 
     private void Complete(RingEvent ringEvent)
@@ -117,5 +117,5 @@ internal sealed class RingCursor(SubscribeOptions options)
     }
 
     private SubscriptionCutException CutException(Cut cut) =>
-        new(cut.Resume, Position, $"The daemon cut this subscription off after position {Position}: {cut.Reason}");
+        new(cut.Resume, Position, $"The daemon disconnected this subscription after position {Position}: {cut.Reason}");
 }

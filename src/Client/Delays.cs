@@ -1,9 +1,9 @@
 namespace Membership.Client;
 
-/// <summary>Arithmetic on delays that cannot overflow, and whose results every timer accepts.</summary>
+/// <summary>Overflow-safe arithmetic on delays, with results that every timer accepts.</summary>
 internal static class Delays
 {
-    /// <summary>Timers accept up to 49.7 days, so the sum of two such delays is still valid.</summary>
+    /// <summary>The maximum delay. Timers accept up to 49.7 days, so the sum of two such delays is still valid.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromDays(24);
 
     /// <summary>
@@ -15,15 +15,13 @@ internal static class Delays
         return ticks < longest.Ticks ? TimeSpan.FromTicks((long)ticks) : longest;
     }
 
-    /// <summary>
-    /// A time limit for a timer. One beyond <see cref="Longest"/>, such as <see cref="TimeSpan.MaxValue"/>, means no limit.
-    /// </summary>
+    /// <summary>Converts a timeout for use with a timer. A value above <see cref="Longest"/>, such as <see cref="TimeSpan.MaxValue"/>, becomes infinite.</summary>
     public static TimeSpan AsLimit(TimeSpan limit) => limit > Longest ? Timeout.InfiniteTimeSpan : limit;
 
-    /// <summary>A pause for a timer: at most <see cref="Longest"/>.</summary>
+    /// <summary>Clamps a delay to at most <see cref="Longest"/> for use with a timer.</summary>
     public static TimeSpan AsPause(TimeSpan pause) => pause > Longest || pause == Timeout.InfiniteTimeSpan ? Longest : pause;
 
-    /// <summary>Two time limits in a row.</summary>
+    /// <summary>Adds two timeouts. The result is infinite if either of them is.</summary>
     public static TimeSpan Sum(TimeSpan first, TimeSpan second) =>
         AsLimit(first) == Timeout.InfiniteTimeSpan || AsLimit(second) == Timeout.InfiniteTimeSpan
             ? Timeout.InfiniteTimeSpan

@@ -7,17 +7,17 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Client;
 
-/// <summary>Where a daemon listens.</summary>
+/// <summary>The address on which a daemon listens.</summary>
 internal abstract record Endpoint
 {
-    /// <summary>A message has up to 16 MiB; this leaves room for what surrounds it.</summary>
+    /// <summary>The gRPC receive limit: a payload of up to 16 MiB plus its envelope.</summary>
     private const int MaxReceiveBytes = 17 << 20;
 
     private Endpoint()
     {
     }
 
-    /// <exception cref="ArgumentException">The text is not understood.</exception>
+    /// <exception cref="ArgumentException">The text is not a valid endpoint.</exception>
     public static Endpoint Parse(string text) =>
         TryParse(text, out var endpoint, out string? mistake) ? endpoint : throw new ArgumentException(mistake, nameof(text));
 
@@ -31,11 +31,11 @@ internal abstract record Endpoint
         else if (text.StartsWith("unix:///", StringComparison.Ordinal)) endpoint = new UnixSocket(text["unix://".Length..]);
         else if (TryReadUri(text, out var address) && address.Scheme == Uri.UriSchemeHttp) endpoint = new Tcp(address);
         else if (address?.Scheme == Uri.UriSchemeHttps) endpoint = new Tls(address);
-        else mistake = $"'{text}' is no endpoint: write unix:///path/to/api.sock or https://host:port.";
+        else mistake = $"'{text}' is not a valid endpoint. Use unix:///path/to/api.sock or https://host:port.";
         return endpoint is not null;
     }
 
-    /// <summary>Reads an address whose host is what was written: .NET would take 010.0.0.1 for 8.0.0.1.</summary>
+    /// <summary>Parses a URI, rejecting IPv4 hosts that .NET would reinterpret, such as 010.0.0.1 (read as 8.0.0.1).</summary>
     public static bool TryReadUri(string text, [NotNullWhen(true)] out Uri? address)
     {
         if (Uri.TryCreate(text, UriKind.Absolute, out address) && address.HostNameType == UriHostNameType.IPv4 && !text.Contains(address.Host, StringComparison.Ordinal)) address = null;
@@ -44,12 +44,12 @@ internal abstract record Endpoint
 
     public abstract GrpcChannel Open(MembershipClientOptions options);
 
-    /// <summary>It needs certificates.</summary>
+    /// <summary>Whether the endpoint requires TLS certificates.</summary>
     public virtual bool IsSecured => false;
 
     private protected abstract Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
 
-    /// <summary>A socket of this machine; who listens there is checked before anything is sent.</summary>
+    /// <summary>A local Unix socket. The server's user is verified before anything is sent.</summary>
     public sealed record UnixSocket(string Path) : Endpoint
     {
         public override GrpcChannel Open(MembershipClientOptions options) =>
@@ -59,7 +59,7 @@ internal abstract record Endpoint
             await UnixChannel.ConnectAsync(Path, options.TrustedServerUsers, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Mutual TLS with a daemon of another machine.</summary>
+    /// <summary>A mutual TLS connection to a remote daemon.</summary>
     public sealed record Tls(Uri Address) : Endpoint
     {
         public override GrpcChannel Open(MembershipClientOptions options) =>
@@ -96,15 +96,15 @@ internal abstract record Endpoint
         }
     }
 
-    /// <summary>Daemons of one cluster. A connection goes to the first that answers, beginning with the one that answered last.</summary>
+    /// <summary>Several daemons of one cluster. Connects to the first that responds, starting with the one that responded last.</summary>
     public sealed record Several(IReadOnlyList<Endpoint> All) : Endpoint
     {
-        /// <summary>The name a request carries as its host; nothing resolves it.</summary>
+        /// <summary>The placeholder host sent in requests. It is never resolved.</summary>
         private const string HostName = "http://localhost";
 
         private int _last;
 
-        /// <summary>Null: it is one endpoint, whose path may have commas of its own, or none.</summary>
+        /// <summary>Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.</summary>
         public static Several? TryParse(string text)
         {
             if (!text.Contains(',')) return null;
@@ -126,7 +126,7 @@ internal abstract record Endpoint
                 }
                 catch (Exception) when (failed < All.Count - 1 && !cancellationToken.IsCancellationRequested)
                 {
-                    _last = (_last + 1) % All.Count;   // what is wrong with the last one is told
+                    _last = (_last + 1) % All.Count;   // Only the last endpoint's error is thrown.
                 }
             }
         }

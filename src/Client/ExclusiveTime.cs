@@ -2,16 +2,16 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>When the side of a node may act while no other side does, measured by this program's own clock.</summary>
+/// <summary>A quorum lease: the interval in which this node's partition may act and no other partition can, measured by the client's own clock.</summary>
 /// <remarks>
-/// Two nodes of which one is not in the other's view never have such times at one instant, also when daemons, programs or machines stall: an answer
-/// that grows old runs out by itself. Ask again at least every second while you act, look at <see cref="IsNow"/> right before each step
-/// that must not happen on two sides, and finish the step within <see cref="Left"/>. The assumptions are those of docs/operating/quorum.md ("Acting only while
-/// nobody else can"): clocks run alike but for a fifth, and no machine is suspended while it acts.
+/// If one node is not in another's view, their intervals never overlap, even if daemons, clients or hosts stall, because an old lease
+/// expires by itself. While you act, request a new one at least once per second, check <see cref="IsNow"/> immediately before each step
+/// that must not run in two partitions, and finish the step within <see cref="Left"/>. The guarantee assumes that clock rates differ
+/// by at most 20 % and that no host is suspended while it acts; see docs/operating/quorum.md.
 /// </remarks>
 public sealed class ExclusiveTime
 {
-    /// <summary>Clocks of two machines run alike but for one part in so many.</summary>
+    /// <summary>The divisor for the clock drift margin: the clock rates of two hosts differ by at most 1/5.</summary>
     private const int ClockMargin = 5;
 
     private readonly TimeProvider _time;
@@ -29,16 +29,16 @@ public sealed class ExclusiveTime
         _begins += _begins / ClockMargin;
     }
 
-    /// <summary>The answer this was computed from: the verdict and its reason; <c>QuorateUntilNs</c> and <c>ExclusiveFromNs</c> are CLOCK_MONOTONIC of the daemon's machine, nanoseconds (0: never).</summary>
+    /// <summary>The quorum state from which this lease was computed. Its <c>QuorateUntilNs</c> and <c>ExclusiveFromNs</c> are nanoseconds of CLOCK_MONOTONIC on the daemon's host; 0 means never.</summary>
     public Quorum Quorum { get; }
 
-    /// <summary>At this moment this side may act, and no other side does.</summary>
+    /// <summary>Whether the lease is valid right now, so that this partition may act and no other can.</summary>
     public bool IsNow => BeginsIn == TimeSpan.Zero && Left > TimeSpan.Zero;
 
-    /// <summary>What is left of the time, counted from when the question was sent; zero: it has run out, there is no quorum, or this side may at no time act alone.</summary>
+    /// <summary>The remaining lease time, counted from when the request was sent. Zero if the lease has expired, there is no quorum, or this partition is never exclusive.</summary>
     public TimeSpan Left => NotNegative(_left - _time.GetElapsedTime(_asked));
 
-    /// <summary>What is left until the time begins, counted from when the answer came; zero: it has begun. Says nothing where <see cref="Left"/> is zero.</summary>
+    /// <summary>The time until the lease starts, counted from when the response arrived. Zero if it has started. Meaningless if <see cref="Left"/> is zero.</summary>
     public TimeSpan BeginsIn => NotNegative(_begins - _time.GetElapsedTime(_answered));
 
     internal static ExclusiveTime Of(Quorum quorum, TimeProvider time, long asked, bool isLocal) => new(quorum, time, asked, time.GetTimestamp(), isLocal);

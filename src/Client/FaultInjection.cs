@@ -2,13 +2,13 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Faults of one daemon, for demonstrations and tests. Never part of a program's ordinary work.</summary>
+/// <summary>Injects faults into one daemon for demonstrations and tests. Do not use in production code.</summary>
 /// <remarks>
 /// Every call fails with <see cref="MembershipReason.Unsupported"/> unless the daemon was started with <c>--allow-fault-injection</c>.
 /// </remarks>
 /// <example>
 /// <code>
-/// await client.Faults.SetAsync([new Fault { Peer = 2, Loss = 1.0 }], cancellationToken); // node 2 is cut off, both ways
+/// await client.Faults.SetAsync([new Fault { Peer = 2, Loss = 1.0 }], cancellationToken); // drop all packets to and from node 2
 /// await client.Faults.ClearAsync(cancellationToken);
 /// </code>
 /// </example>
@@ -23,7 +23,7 @@ public sealed class FaultInjection
         _client = client;
     }
 
-    /// <summary>Replaces all injected faults of the daemon by these.</summary>
+    /// <summary>Replaces all of the daemon's injected faults with the given ones.</summary>
     public async Task SetAsync(IEnumerable<Fault> faults, CancellationToken cancellationToken = default)
     {
         var request = new SetFaultsRequest { Faults = { faults } };
@@ -33,8 +33,8 @@ public sealed class FaultInjection
     /// <summary>Removes all injected faults of the daemon.</summary>
     public Task ClearAsync(CancellationToken cancellationToken = default) => SetAsync([], cancellationToken);
 
-    /// <summary>Stops the daemon's ring thread for a while, as a stalled machine would. Returns when the daemon has taken the order.</summary>
-    /// <param name="duration">1 ms to 600 s.</param>
+    /// <summary>Pauses the daemon's ring thread to simulate a stalled node. Returns as soon as the daemon has accepted the request.</summary>
+    /// <param name="duration">The length of the pause, from 1 ms to 600 s.</param>
     public async Task FreezeAsync(TimeSpan duration, CancellationToken cancellationToken = default)
     {
         var request = new FreezeRequest { DurationMs = (long)duration.TotalMilliseconds };

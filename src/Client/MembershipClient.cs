@@ -5,11 +5,11 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A program's way to the daemon of its node: status, views, and the ring's one order of messages.</summary>
+/// <summary>The client for a membership daemon. Provides cluster status, views and totally ordered messaging.</summary>
 /// <remarks>
-/// Safe for several threads; keep one for the life of the process. It connects with the first operation. Streams come back by themselves
-/// after a loss of the connection; single calls do not, and fail with a <see cref="MembershipException"/>. Cancelling an operation
-/// throws <see cref="OperationCanceledException"/> and means "stop waiting": what was sent may have taken effect.
+/// The client is thread-safe; keep one for the lifetime of the process. It connects on first use. Streams reconnect automatically
+/// after a lost connection. Single calls are not retried and fail with a <see cref="MembershipException"/>. Canceling an operation
+/// throws <see cref="OperationCanceledException"/> and only stops the wait: a request that was already sent may still take effect.
 /// </remarks>
 /// <example>
 /// <code>
@@ -52,47 +52,47 @@ public sealed class MembershipClient : IAsyncDisposable
         Admin = new AdminService.AdminServiceClient(calls);
     }
 
-    /// <summary>What the cluster runs on exactly one node: where, why, and what an operator changes about it.</summary>
+    /// <summary>Inspects, controls and serves resources: services that the cluster runs on exactly one node.</summary>
     public ResourceClient Resources { get; }
 
-    /// <summary>The power of machines: who can cut it, what was switched off, and an operator's word about it.</summary>
+    /// <summary>Fences nodes (STONITH), tests fence devices and reads the fencing history.</summary>
     public FencingClient Fencing { get; }
 
-    /// <summary>What happened.</summary>
+    /// <summary>Reads the cluster's event history.</summary>
     public HistoryClient History { get; }
 
-    /// <summary>What would become of the cluster if something happened.</summary>
+    /// <summary>Simulates the effect of failures and operator commands without changing the cluster.</summary>
     public WhatIfClient WhatIf { get; }
 
-    /// <summary>What is wrong in the cluster, as all its members know it, and what to do about it.</summary>
+    /// <summary>Lists and hides the cluster's current problems, each with a suggested next step.</summary>
     public ProblemClient Problems { get; }
 
-    /// <summary>Locks that one program has at a time, on whatever node it is.</summary>
+    /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }
 
-    /// <summary>Faults for demonstrations and tests; the daemon must have been started with <c>--allow-fault-injection</c>.</summary>
+    /// <summary>Injects faults for demonstrations and tests. The daemon must have been started with <c>--allow-fault-injection</c>.</summary>
     public FaultInjection Faults { get; }
 
-    /// <summary>Makes a client with default options for an endpoint.</summary>
-    /// <param name="endpoint">As in <see cref="MembershipClientOptions.Endpoint"/>.</param>
+    /// <summary>Creates a client for the given endpoint with default options.</summary>
+    /// <param name="endpoint">The daemon's address, in the format of <see cref="MembershipClientOptions.Endpoint"/>.</param>
     public static MembershipClient Create(string endpoint) => Create(new MembershipClientOptions { Endpoint = endpoint });
 
-    /// <summary>Makes a client for the daemon of this machine, or the one that the environment variable <c>MBR_SOCKET</c> names.</summary>
+    /// <summary>Creates a client for the local daemon, or for the endpoint in the <c>MBR_SOCKET</c> environment variable if it is set.</summary>
     public static MembershipClient Create() => Create(new MembershipClientOptions());
 
-    /// <summary>Makes a client. Throws <see cref="ArgumentException"/> when the endpoint is not understood; connects later.</summary>
+    /// <summary>Creates a client that connects on first use. Throws <see cref="ArgumentException"/> if the endpoint or another option is invalid.</summary>
     public static MembershipClient Create(MembershipClientOptions options) => Create(options, static () => new Random());
 
-    /// <summary>Everything one screen of status needs, as the daemon sees it now.</summary>
+    /// <summary>Gets the cluster status as the daemon currently sees it, with everything that a status screen needs.</summary>
     public Task<GetStatusResponse> GetStatusAsync(CancellationToken cancellationToken = default) =>
         CallAsync("Status", call => _service.GetStatusAsync(new GetStatusRequest(), call), cancellationToken);
 
-    /// <summary>The current view, then every later one, without gap or repetition, through losses of the connection.</summary>
+    /// <summary>Streams the current membership view and every later one, without gaps or duplicates. Reconnects automatically.</summary>
     /// <remarks>
-    /// A restarted daemon counts revisions from one again; the watch goes on with that daemon's current view, and what its former life
-    /// installed last may be missing.
+    /// A restarted daemon counts revisions from 1 again. The watch then continues with that daemon's current view, and the last views
+    /// from before the restart may be missing.
     /// </remarks>
-    /// <param name="afterRevision">Begin after this revision of the daemon; 0: with the current view.</param>
+    /// <param name="afterRevision">The daemon's revision after which to start, or 0 to start with the current view.</param>
     public async IAsyncEnumerable<View> WatchViewsAsync(
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -105,14 +105,14 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Quorum as the daemon sees it now.</summary>
+    /// <summary>Gets the quorum state as the daemon currently sees it.</summary>
     public async Task<Quorum> GetQuorumAsync(CancellationToken cancellationToken = default)
     {
         var response = await CallAsync("Quorum", call => _quorum.GetQuorumAsync(new GetQuorumRequest(), call), cancellationToken).ConfigureAwait(false);
         return response.Quorum ?? new Quorum();
     }
 
-    /// <summary>When this node's side may act while no other side does: what to look at before a step that must not happen on two sides. Never waits for the time to begin.</summary>
+    /// <summary>Gets the quorum lease, during which only this node's partition may act. Check it before a step that must not run in two partitions. Does not wait for the lease to start.</summary>
     public async Task<ExclusiveTime> GetExclusiveTimeAsync(CancellationToken cancellationToken = default)
     {
         var asked = _options.TimeProvider.GetTimestamp();
@@ -120,12 +120,13 @@ public sealed class MembershipClient : IAsyncDisposable
         return ExclusiveTime.Of(quorum, _options.TimeProvider, asked, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
     }
 
-    /// <summary>The current state of quorum, then every later one, without gap or repetition, through losses of the connection.</summary>
+    /// <summary>Streams the current quorum state and every later one, without gaps or duplicates. Reconnects automatically.</summary>
     /// <remarks>
-    /// View and verdict of one record belong together. While the connection is lost the last record may be out of date: who acts only
-    /// while quorate also heeds <see cref="MembershipClientOptions.ConnectionChanged"/>. A restarted daemon goes on with its current state.
+    /// Each record pairs a view with its quorum state. While the connection is down, the last record may be stale, so code that acts only
+    /// while quorate must also handle <see cref="MembershipClientOptions.ConnectionChanged"/>. After a daemon restart, the watch continues
+    /// with the current state.
     /// </remarks>
-    /// <param name="afterRevision">Begin after this revision of the daemon; 0: with the current state.</param>
+    /// <param name="afterRevision">The daemon's revision after which to start, or 0 to start with the current state.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public async IAsyncEnumerable<Quorum> WatchQuorumAsync(
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -139,22 +140,22 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Joins a group. Returns when this process is a member; its own joining is the first update of the group.</summary>
+    /// <summary>Joins a process group and returns once this client is a member. The group's first update is this client's own join.</summary>
     /// <remarks>
-    /// All groups of a client share one stream. A process joins a group once per client; other clients of the same process are members of
-    /// their own. Dispose the group to leave it. Throws <see cref="MembershipException"/>, also when the daemon has not answered within
-    /// <see cref="MembershipClientOptions.CallTimeout"/>.
+    /// All groups of a client share one stream. A client can join each group once; other clients in the same process are separate
+    /// members. Dispose the group to leave it. Throws <see cref="MembershipException"/> on failure, including when the daemon does not
+    /// respond within <see cref="MembershipClientOptions.CallTimeout"/>.
     /// </remarks>
-    /// <param name="group">1 to 255 bytes of UTF-8 without control characters.</param>
-    /// <param name="options">Default: all updates, own messages included.</param>
-    /// <param name="cancellationToken">Gives the joining up; the group is left again.</param>
+    /// <param name="group">The group name: 1 to 255 bytes of UTF-8 without control characters.</param>
+    /// <param name="options">The group options. By default all updates are delivered, including this client's own messages.</param>
+    /// <param name="cancellationToken">Cancels the join and leaves the group again.</param>
     public Task<ProcessGroup> JoinAsync(string group, GroupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         return ClientTelemetry.ObserveAsync("join", () => _groups.JoinAsync(group, options ?? new GroupOptions(), cancellationToken), group);
     }
 
-    /// <summary>All groups of the cluster, ascending by name, each with its members.</summary>
+    /// <summary>Lists all process groups in the cluster with their members, sorted by name.</summary>
     public async Task<IReadOnlyList<Group>> ListGroupsAsync(CancellationToken cancellationToken = default)
     {
         var groups = new List<Group>();
@@ -169,14 +170,15 @@ public sealed class MembershipClient : IAsyncDisposable
         return groups;
     }
 
-    /// <summary>Membership changes and messages of a group in their one order, without being in it, through losses of the connection.</summary>
+    /// <summary>Streams a group's membership changes and messages in total order without joining it. Reconnects automatically.</summary>
     /// <remarks>
-    /// Begins with the members now, a change with nobody in joined and left, or after <see cref="GroupWatchOptions.AfterPosition"/>. Every update follows the one
-    /// before it: where that cannot be kept, because this reader was too slow, the daemon was restarted or did not record the group meanwhile,
-    /// <see cref="SubscriptionCutException"/> is thrown and says where one may go on. Nobody is <see cref="GroupUpdate.MembersChanged.Self"/>.
+    /// The stream starts after <see cref="GroupWatchOptions.AfterPosition"/>, or with the current members as a change in which no one
+    /// joined or left. Updates have no gaps. If a gap is unavoidable because the reader was too slow, the daemon restarted or the daemon
+    /// did not record the group, a <see cref="SubscriptionCutException"/> reports where to resume.
+    /// <see cref="GroupUpdate.MembersChanged.Self"/> identifies no member.
     /// </remarks>
-    /// <param name="group">1 to 255 bytes of UTF-8 without control characters.</param>
-    /// <param name="options">Default: from now on, with payloads.</param>
+    /// <param name="group">The group name: 1 to 255 bytes of UTF-8 without control characters.</param>
+    /// <param name="options">The watch options. By default the watch starts now and includes payloads.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public async IAsyncEnumerable<GroupUpdate> WatchGroupAsync(
         string group, GroupWatchOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -192,10 +194,10 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Messages and views of the ring in its one order, in batches as they came, through losses of the connection.</summary>
+    /// <summary>Streams the raw ring's messages and views in total order, batched as they arrive. Reconnects automatically.</summary>
     /// <remarks>
-    /// Every event follows the one before it: where that cannot be kept, because this reader was too slow or the daemon was restarted,
-    /// <see cref="SubscriptionCutException"/> is thrown and says where one may go on. Events carry all their fields.
+    /// Events have no gaps, and all their fields are filled in. If a gap is unavoidable because the reader was too slow or the daemon
+    /// restarted, a <see cref="SubscriptionCutException"/> reports where to resume.
     /// </remarks>
     public async IAsyncEnumerable<IReadOnlyList<RingEvent>> SubscribeAsync(
         SubscribeOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -211,11 +213,11 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens a pipeline for many messages: many are on their way at the same time, their receipts come back in order.</summary>
-    /// <remarks>It belongs to one connection: when that is lost, it fails and another one has to be opened.</remarks>
+    /// <summary>Opens a pipelined stream for sending many messages on the raw ring. Receipts are returned in send order.</summary>
+    /// <remarks>The stream does not reconnect. If its connection is lost, it fails and you must open a new one.</remarks>
     public async Task<MulticastStream> OpenMulticastAsync(MulticastOptions? options = null, CancellationToken cancellationToken = default)
     {
-        // The token ends the opening, not the stream.
+        // The token cancels only the opening of the stream, not the stream itself.
         var call = _service.Multicast(cancellationToken: CancellationToken.None);
         try
         {
@@ -232,7 +234,7 @@ public sealed class MembershipClient : IAsyncDisposable
         {
             call.Dispose();
             throw new MembershipException(
-                MembershipReason.TimedOut, $"Opening a multicast: the daemon did not answer within {_options.CallTimeout.TotalMilliseconds} ms.", slow);
+                MembershipReason.TimedOut, $"Opening a multicast: the daemon did not respond within {_options.CallTimeout.TotalMilliseconds} ms.", slow);
         }
         catch (OperationCanceledException)
         {
@@ -251,7 +253,7 @@ public sealed class MembershipClient : IAsyncDisposable
         throw new MembershipException(MembershipReason.Internal, "Multicast: the daemon ended the stream without a receipt.");
     }
 
-    /// <summary>Leaves all groups, gives all locks back and ends the streams of this client.</summary>
+    /// <summary>Leaves all groups, releases all locks and closes this client's streams.</summary>
     public async ValueTask DisposeAsync()
     {
         await Locks.DisposeAsync().ConfigureAwait(false);
@@ -259,32 +261,32 @@ public sealed class MembershipClient : IAsyncDisposable
         _channel?.Dispose();
     }
 
-    /// <summary>What an operator asks and changes; for <c>mbr</c>, with <see cref="CallAsync"/>.</summary>
+    /// <summary>The raw administration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal AdminService.AdminServiceClient Admin { get; }
 
-    /// <summary>Groups as the daemon tells them; for <c>mbr</c>, with <see cref="CallAsync"/> and <see cref="StreamAsync"/>.</summary>
+    /// <summary>The raw group service, which <c>mbr</c> uses with <see cref="CallAsync"/> and <see cref="StreamAsync"/>.</summary>
     internal GroupService.GroupServiceClient GroupCalls => _groupService;
 
-    /// <summary>The ring as the daemon tells it; for <c>mbr</c>, with <see cref="StreamAsync"/>.</summary>
+    /// <summary>The raw membership service, which <c>mbr</c> uses with <see cref="StreamAsync"/>.</summary>
     internal MembershipService.MembershipServiceClient RingCalls => _service;
 
-    /// <summary>Group messages on their way, written or ready to be.</summary>
+    /// <summary>The number of outstanding group messages, whether already written or still queued.</summary>
     internal int GroupsOnTheirWay => _groups.OnTheirWay;
 
-    /// <summary>Bytes of group events that came and were not read yet.</summary>
+    /// <summary>The size in bytes of the group events that were received but not yet read.</summary>
     internal long GroupBytesUnread => _groups.BytesUnread;
 
-    /// <summary>For tests: with chosen random numbers.</summary>
+    /// <summary>Creates a client with the given random number source. Used by tests.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is [_, ..] mistakes) throw new ArgumentException(string.Join(' ', mistakes), nameof(options));
-        // A copy: later changes of the caller's are not seen.
+        // Copy the options so that later changes by the caller have no effect.
         var (own, endpoint) = (options.ForTimers(), Endpoint.Parse(options.Endpoint));
         return new MembershipClient(own, random, endpoint, endpoint.Open(own));
     }
 
-    /// <summary>For clusters in memory: with another way to carry calls.</summary>
+    /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) =>
         new(options.ForTimers(), random, calls);
 
@@ -297,7 +299,7 @@ public sealed class MembershipClient : IAsyncDisposable
         {
             try
             {
-                // gRPC compares it with the machine's own clock, whatever TimeProvider says.
+                // gRPC compares the deadline with the system clock, regardless of the TimeProvider.
                 DateTime? deadline = _options.CallTimeout == Timeout.InfiniteTimeSpan ? null : DateTime.UtcNow + _options.CallTimeout;
                 using var call = start(new CallOptions(deadline: deadline, cancellationToken: cancellationToken));
                 return await call.ConfigureAwait(false);
@@ -310,7 +312,7 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>The responses of a stream as they come, without a place in it: after a loss it begins anew.</summary>
+    /// <summary>Streams responses without tracking a position. After a lost connection the stream starts over.</summary>
     internal async IAsyncEnumerable<TResponse> StreamAsync<TResponse>(
         string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -324,7 +326,7 @@ public sealed class MembershipClient : IAsyncDisposable
         await serving.RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    // A place that is not there any more is a cut to the reader.
+    // Reports a position that is no longer available as a SubscriptionCutException.
     private static async Task<TResponse> ReadAsync<TResponse>(ResumingReader<TResponse> reader, Func<ulong> position, CancellationToken cancellationToken)
     {
         try

@@ -2,7 +2,7 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Client;
 
-/// <summary>How a <see cref="MembershipClient"/> reaches its daemon and how patient it is.</summary>
+/// <summary>Connection, timeout and flow control settings for a <see cref="MembershipClient"/>.</summary>
 /// <example>
 /// <code>
 /// var options = new MembershipClientOptions { Endpoint = "unix:///run/membership/api.sock", CallTimeout = TimeSpan.FromSeconds(2) };
@@ -11,89 +11,80 @@ namespace Membership.Client;
 /// </example>
 public sealed record MembershipClientOptions
 {
-    /// <summary>Where a daemon listens unless told otherwise.</summary>
+    /// <summary>The endpoint on which a daemon listens by default.</summary>
     public const string DefaultEndpoint = "unix:///run/membership/api.sock";
 
-    /// <summary>The environment variable that names another daemon, as for <c>mbr</c>.</summary>
+    /// <summary>The name of the environment variable that overrides the default endpoint, for both the SDK and <c>mbr</c>.</summary>
     public const string EndpointVariable = "MBR_SOCKET";
 
-    /// <summary>Payload of one group's messages that travels in one request when it is ready together, bytes; a larger message travels alone.</summary>
+    /// <summary>The maximum payload bytes of one group's queued messages that are batched into one request. A larger message is sent alone.</summary>
     internal const int GroupBatchBytes = 64 * 1024;
 
-    /// <summary>
-    /// A Unix socket as <c>unix:///path</c> or as a plain path (<c>/path</c>, <c>./path</c>), <c>https://host:port</c> of a daemon of another machine (with <see cref="Tls"/>),
-    /// or <c>http://host:port</c> (HTTP/2 without TLS: for tests on one machine). Several with commas between them: the first that answers; locks go on at another one when theirs is lost or stops.
-    /// Default: what the environment variable <c>MBR_SOCKET</c> says, otherwise <see cref="DefaultEndpoint"/>.
-    /// </summary>
+    /// <summary>The daemon's address. Defaults to the <c>MBR_SOCKET</c> environment variable, or else <see cref="DefaultEndpoint"/>.</summary>
+    /// <remarks>Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a remote daemon, or <c>http://host:port</c> (HTTP/2 without TLS) for local tests. With a comma-separated list, the client uses the first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.</remarks>
     public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named ? named : DefaultEndpoint;
 
     /// <summary>
-    /// Certificate, key and authorities for <c>https://</c> endpoints; read for each connection, so that they rotate without a restart.
-    /// Default: the files that <see cref="TlsFiles.AuthoritiesVariable"/>, <see cref="TlsFiles.CertificateVariable"/> and <see cref="TlsFiles.KeyVariable"/> name when all are set, as for <c>mbr</c>.
+    /// The certificate, key and CA files for <c>https://</c> endpoints. They are read for each connection, so they can be rotated without a restart. As for <c>mbr</c>, the default is the files named by <see cref="TlsFiles.AuthoritiesVariable"/>, <see cref="TlsFiles.CertificateVariable"/> and <see cref="TlsFiles.KeyVariable"/>, if all three are set.
     /// </summary>
     public TlsFiles? Tls { get; set; } = TlsFiles.FromEnvironment(Environment.GetEnvironmentVariable);
 
-    /// <summary>The program's name as operators see it, at most 64 bytes. Default: that of the process.</summary>
+    /// <summary>The client name shown to operators, at most 64 bytes. Defaults to the process name.</summary>
     public string ProgramName { get; set; } = AppDomain.CurrentDomain.FriendlyName;
 
-    /// <summary>Bound of a single call. Default 5 s. Too short: calls fail on a loaded machine; too long: a frozen daemon is noticed late.</summary>
+    /// <summary>The timeout for a single call. Default 5 s. A shorter timeout can fail on a loaded host; a longer one detects a frozen daemon later.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a stream tries to connect for the first time. Default zero: the first failure is thrown.</summary>
+    /// <summary>How long a stream retries its initial connection. The default is zero, which throws the first failure.</summary>
     public TimeSpan ConnectFor { get; set; } = TimeSpan.Zero;
 
-    /// <summary>
-    /// How long a stream that was connected tries to come back before it fails. Default: for ever. Repeated internal errors end it sooner.
-    /// </summary>
+    /// <summary>How long a stream tries to reconnect after losing its connection. The default is infinite. Repeated internal errors end the attempts sooner.</summary>
     public TimeSpan ReconnectFor { get; set; } = Timeout.InfiniteTimeSpan;
 
-    /// <summary>The pause before the first try; doubled with each further one, less up to a half at random. Default 50 ms.</summary>
+    /// <summary>The delay before the first reconnect attempt. It doubles with each attempt, and random jitter shortens it by up to half. Default 50 ms.</summary>
     public TimeSpan ReconnectDelayMin { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest pause between tries. Default 2 s. Longer: news comes late after a restart; shorter: many clients wake a daemon at once.</summary>
+    /// <summary>The maximum delay between reconnect attempts. Default 2 s. A longer delay slows recovery after a daemon restart; a shorter one makes many clients reconnect at once.</summary>
     public TimeSpan ReconnectDelayMax { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>User ids beside root and the own one that may own the daemon's socket.</summary>
+    /// <summary>The user ids that may own the daemon's socket, in addition to root and the current user.</summary>
     public IReadOnlyCollection<uint> TrustedServerUsers { get; set; } = [];
 
-    /// <summary>Longest wait for a group message's receipt, the daemon's absence included. Default 30 s.</summary>
+    /// <summary>The maximum time to wait for a group message's receipt, including time while the daemon is unreachable. Default 30 s.</summary>
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>A lock that was given back stays with this program until somebody else asks for it, so that taking it again costs no message. Default true.</summary>
+    /// <summary>Whether the client caches a released lock until another client requests it, so that reacquiring it needs no message. Default true.</summary>
     public bool KeepsLocks { get; set; } = true;
 
     /// <summary>
-    /// A program that takes one lock after the other from a daemon of its machine stays on its processor for so long while it waits for the next, as long as answers come that soon. Default 0.3 ms, at most 10 ms.
-    /// Zero: it always sleeps, which saves that processor time and takes longer.
+    /// The maximum time to busy-wait for a lock grant from a local daemon. The client spins only while it acquires locks in quick succession and responses arrive within this time. Default 0.3 ms, at most 10 ms. Zero disables spinning, which saves CPU time but adds latency.
     /// </summary>
     public TimeSpan LockPollMax { get; set; } = TimeSpan.FromMicroseconds(300);
 
-    /// <summary>Group messages on their way, of all groups together; sending waits at this bound. Default 4096, at least 1.</summary>
+    /// <summary>The maximum number of outstanding messages across all groups. Sends wait at this limit. Default 4096, at least 1.</summary>
     public int GroupOutstandingMax { get; set; } = 4096;
 
-    /// <summary>Payload of group messages on their way, bytes; sending waits at this bound. Default 16 MiB; a larger message travels alone.</summary>
+    /// <summary>The maximum payload bytes of outstanding group messages. Sends wait at this limit, and a larger message is sent alone. Default 16 MiB.</summary>
     public long GroupOutstandingBytesMax { get; set; } = 16 << 20;
 
     /// <summary>
-    /// What of all groups together may have come without having been read, bytes. Default 4 MiB, at least 64 KiB. Smaller: less memory and
-    /// throughput; larger: a process that falls behind is cut off later.
+    /// The receive window: the maximum bytes received but not yet read, across all groups. Default 4 MiB, at least 64 KiB. A smaller window reduces memory use and throughput; a larger one lets a slow reader fall further behind before it is disconnected.
     /// </summary>
     public int GroupWindowBytes { get; set; } = 4 << 20;
 
     /// <summary>
-    /// Told of every loss and return of a stream's connection, on the stream's own thread: it must not block. What it throws ends that
-    /// stream: a watch throws it, all groups of the client end with it.
+    /// Called whenever a stream loses or regains its connection. It runs on the stream's own thread and must not block. An exception from the callback ends that stream: a watch rethrows it, and all of the client's groups fail with it.
     /// </summary>
     public Action<ConnectionState>? ConnectionChanged { get; set; }
 
-    /// <summary>Measures time-outs and pauses; tests give their own.</summary>
+    /// <summary>The clock for timeouts and delays. Tests can supply their own.</summary>
     /// <remarks>
-    /// With the default, leases are timed on a thread of the SDK, independent of the thread pool. Any other provider's own timers are
-    /// used.
+    /// With the default provider, lease timers run on a dedicated SDK thread, independent of the thread pool. With any other provider,
+    /// that provider's timers are used.
     /// </remarks>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
-    /// <summary>All mistakes, one sentence each; empty when the options can be used.</summary>
+    /// <summary>Validates the options. Returns one sentence for each error, or an empty list if they are valid.</summary>
     public IReadOnlyList<string> Check()
     {
         var mistakes = new List<string>();
@@ -113,7 +104,7 @@ public sealed record MembershipClientOptions
         return mistakes;
     }
 
-    /// <summary>A copy whose durations every timer accepts.</summary>
+    /// <summary>Returns a copy with all durations clamped to values that timers accept.</summary>
     internal MembershipClientOptions ForTimers() => this with
     {
         CallTimeout = Delays.AsLimit(CallTimeout),
@@ -132,10 +123,10 @@ public sealed record MembershipClientOptions
     }
 }
 
-/// <summary>What became of a stream's connection to its daemon.</summary>
-/// <param name="IsConnected">False: what the stream gave last may be out of date.</param>
-/// <param name="Failure">Why the connection was lost; null when it is there.</param>
-/// <param name="RetryIn">The pause before the next try; zero when connected.</param>
+/// <summary>The state of a stream's connection to the daemon.</summary>
+/// <param name="IsConnected">Whether the stream is connected. If false, the last value from the stream may be stale.</param>
+/// <param name="Failure">The reason why the connection was lost, or null while connected.</param>
+/// <param name="RetryIn">The delay before the next reconnect attempt, or zero while connected.</param>
 /// <example>
 /// <code>
 /// ConnectionChanged = state => Console.Error.WriteLine(state.IsConnected ? "connected" : state.Failure!.Message)

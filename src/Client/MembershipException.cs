@@ -5,41 +5,41 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Client;
 
-/// <summary>Why an operation on a cluster failed, for code that has to decide what to do next.</summary>
+/// <summary>The category of a failed cluster operation, for use in error handling.</summary>
 public enum MembershipReason
 {
-    /// <summary>The daemon cannot be reached, or is stopping.</summary>
+    /// <summary>The daemon is unreachable or is stopping.</summary>
     Unavailable,
 
-    /// <summary>No answer came in time; whether the operation took effect is not known.</summary>
+    /// <summary>The operation timed out. It may or may not have taken effect.</summary>
     TimedOut,
 
-    /// <summary>The peer of this socket may not do this.</summary>
+    /// <summary>The caller does not have permission for the operation.</summary>
     Denied,
 
-    /// <summary>The daemon does not offer this, because of its version or the way it was started.</summary>
+    /// <summary>The daemon does not support the operation, because of its version or its startup options.</summary>
     Unsupported,
 
-    /// <summary>The request itself is wrong.</summary>
+    /// <summary>The request is invalid.</summary>
     Invalid,
 
-    /// <summary>What was asked for does not exist.</summary>
+    /// <summary>The requested object does not exist.</summary>
     NotFound,
 
-    /// <summary>The state of the cluster or of its object does not allow it now, for example without quorum.</summary>
+    /// <summary>The current state of the cluster or the object does not allow the operation, for example because there is no quorum.</summary>
     NotPossibleNow,
 
-    /// <summary>A limit was reached: size, queue, rate.</summary>
+    /// <summary>A size, queue or rate limit was reached.</summary>
     LimitReached,
 
-    /// <summary>A subscription was cut off; see <see cref="SubscriptionCutException"/>.</summary>
+    /// <summary>The daemon disconnected a subscription. See <see cref="SubscriptionCutException"/>.</summary>
     CutOff,
 
-    /// <summary>The daemon or the connection broke a rule. Worth a report.</summary>
+    /// <summary>An internal error or protocol violation occurred in the daemon or the connection. Please report it as a bug.</summary>
     Internal,
 }
 
-/// <summary>An operation on a cluster failed.</summary>
+/// <summary>The exception that is thrown when a cluster operation fails.</summary>
 /// <example>
 /// <code>
 /// try
@@ -54,7 +54,7 @@ public enum MembershipReason
 /// </example>
 public class MembershipException : Exception
 {
-    /// <summary>Makes one. What the daemon said about <paramref name="innerException"/>, word and facts, is taken over.</summary>
+    /// <summary>Creates the exception. If <paramref name="innerException"/> is a <see cref="MembershipException"/>, its error code and metadata are copied.</summary>
     public MembershipException(MembershipReason reason, string message, Exception? innerException = null)
         : base(message, innerException)
     {
@@ -65,22 +65,22 @@ public class MembershipException : Exception
         Detail = cause.Detail;
     }
 
-    /// <summary>Why, for code that has to decide what to do next.</summary>
+    /// <summary>The category of the failure, for use in error handling.</summary>
     public MembershipReason Reason { get; }
 
     /// <summary>
-    /// The daemon's own word for it (the <c>reason</c> of <c>google.rpc.ErrorInfo</c>), for example <c>QUORUM_CHANGE_REFUSED</c>;
-    /// null when it gave none, or when the failure arose on this side. docs/sdk.md lists the words.
+    /// The daemon's error code (the <c>reason</c> of <c>google.rpc.ErrorInfo</c>), for example <c>QUORUM_CHANGE_REFUSED</c>. Null if the
+    /// daemon sent none or the failure occurred in the client. The error codes are listed in docs/sdk.md.
     /// </summary>
     public string? Word { get; internal init; }
 
-    /// <summary>Facts the daemon gave with its word, by name; empty when there are none. Names are lower_snake_case, as <c>role_needed</c>.</summary>
+    /// <summary>The details that the daemon sent with the error code, or an empty dictionary. Keys are lower_snake_case, for example <c>role_needed</c>.</summary>
     public IReadOnlyDictionary<string, string> Metadata { get; internal init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>Why, without what was being done.</summary>
+    /// <summary>The error message without the operation name prefix.</summary>
     internal string Detail { get => field ?? Message; init; }
 
-    /// <summary>The same operation may succeed later without anybody's doing. A message sent twice is then delivered twice.</summary>
+    /// <summary>Whether a retry may succeed without any intervention. Retrying a send can deliver the message twice.</summary>
     public bool IsTransient => ServerWords.IsTransient(Word) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
 
     internal static MembershipException From(RpcException failure, string operation)
@@ -95,7 +95,7 @@ public class MembershipException : Exception
         };
     }
 
-    /// <summary>Wraps an exception that a background loop did not expect, for the callers that depend on the loop.</summary>
+    /// <summary>Wraps an unexpected exception from a background loop, to report it to the callers that depend on the loop.</summary>
     internal static MembershipException Unexpected(Exception defect, string operation) =>
         new(MembershipReason.Internal, $"{operation}: the SDK failed with {defect.GetType().Name}: {defect.Message}", defect);
 
@@ -113,20 +113,20 @@ public class MembershipException : Exception
     };
 }
 
-/// <summary>A subscription or watch was cut off: its reader was too slow, or the daemon was restarted.</summary>
-/// <remarks>Where <see cref="ResumePosition"/> equals <see cref="LastPosition"/> and is not 0, going on there loses nothing; otherwise there is a gap between them.</remarks>
+/// <summary>The exception that is thrown when a subscription or watch is disconnected because its reader was too slow or the daemon restarted.</summary>
+/// <remarks>If <see cref="ResumePosition"/> equals <see cref="LastPosition"/> and is not 0, resuming there loses nothing. Otherwise the events between the two are lost.</remarks>
 /// <example>
 /// <code>
 /// catch (SubscriptionCutException cut)
 /// {
-///     // Subscribe again after the position that is left; what lies between is lost to this reader.
+///     // Subscribe again at the resume position. This reader misses the events in between.
 ///     options = options with { AfterPosition = cut.ResumePosition };
 /// }
 /// </code>
 /// </example>
 public sealed class SubscriptionCutException : MembershipException
 {
-    /// <summary>Makes one.</summary>
+    /// <summary>Creates the exception with the position to resume after and the last position received.</summary>
     public SubscriptionCutException(ulong resumePosition, ulong lastPosition, string message, Exception? innerException = null)
         : base(MembershipReason.CutOff, message, innerException)
     {
@@ -134,7 +134,7 @@ public sealed class SubscriptionCutException : MembershipException
         LastPosition = lastPosition;
     }
 
-    /// <summary>What a daemon's refusal to go on after a position means to the reader.</summary>
+    /// <summary>Creates the exception for a daemon's refusal to resume after a position.</summary>
     internal static SubscriptionCutException From(MembershipException refused, ulong lastPosition)
     {
         bool isTold = ulong.TryParse(refused.Metadata.GetValueOrDefault(ServerWords.OldestPosition), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
@@ -142,35 +142,35 @@ public sealed class SubscriptionCutException : MembershipException
         return new SubscriptionCutException(resume, lastPosition, refused.Message, refused);
     }
 
-    /// <summary>What came after this position can be subscribed to again; 0: begin with the current view.</summary>
+    /// <summary>The position after which a new subscription can resume, or 0 to start again with the current view.</summary>
     public ulong ResumePosition { get; }
 
-    /// <summary>The last position this reader was given; 0: none.</summary>
+    /// <summary>The last position that this reader received, or 0 if it received none.</summary>
     public ulong LastPosition { get; }
 }
 
-/// <summary>The connection ended while messages were on their way: of some it is not known whether they were delivered.</summary>
+/// <summary>The exception that is thrown when a multicast stream loses its connection. Unconfirmed messages may or may not have been delivered.</summary>
 /// <example>
 /// <code>
 /// catch (MulticastInterruptedException interrupted)
 /// {
-///     // The first interrupted.Confirmed messages have receipts; send the others again only if twice does no harm.
+///     // The first interrupted.Confirmed messages have receipts. Resend the others only if duplicates are harmless.
 /// }
 /// </code>
 /// </example>
 public sealed class MulticastInterruptedException : MembershipException
 {
-    /// <summary>Makes one.</summary>
+    /// <summary>Creates the exception with the numbers of confirmed and unconfirmed messages.</summary>
     public MulticastInterruptedException(long confirmed, long unconfirmed, MembershipException cause)
-        : base(cause.Reason, $"{cause.Message} {confirmed} messages have a receipt; of {unconfirmed} it is not known whether they were delivered.", cause)
+        : base(cause.Reason, $"{cause.Message} {confirmed} messages have a receipt; {unconfirmed} may or may not have been delivered.", cause)
     {
         Confirmed = confirmed;
         Unconfirmed = unconfirmed;
     }
 
-    /// <summary>Messages with a receipt, counted from the start of the stream.</summary>
+    /// <summary>The number of messages that have a receipt, counted from the start of the stream.</summary>
     public long Confirmed { get; }
 
-    /// <summary>Messages accepted from the caller without a receipt.</summary>
+    /// <summary>The number of messages that the stream accepted but that have no receipt.</summary>
     public long Unconfirmed { get; }
 }

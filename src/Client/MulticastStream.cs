@@ -8,11 +8,11 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A pipeline for many messages on the raw ring: a bounded number is on its way, receipts come back in the order of sending.</summary>
+/// <summary>A pipelined sender for the raw ring. A bounded number of messages is outstanding, and receipts are returned in send order.</summary>
 /// <remarks>
-/// One task may send while another reads the receipts. Read them: sending waits once <see cref="MulticastOptions.MaxOutstanding"/>
-/// messages lack a read receipt. Disposing sends what was accepted and waits for its receipts, but reports no failure:
-/// who needs to know calls <see cref="CompleteAsync"/> before.
+/// One task may send while another reads the receipts. You must read them, because sends wait once
+/// <see cref="MulticastOptions.MaxOutstanding"/> messages have no read receipt. Disposing the stream flushes the accepted messages and
+/// waits for their receipts, but reports no failure. Call <see cref="CompleteAsync"/> first to detect failures.
 /// </remarks>
 /// <example>
 /// <code>
@@ -28,7 +28,7 @@ namespace Membership.Client;
 /// </example>
 public sealed class MulticastStream : IAsyncDisposable
 {
-    /// <summary>Requests built ahead of the connection.</summary>
+    /// <summary>The number of requests that may be prepared before the connection writes them.</summary>
     private const int RequestsAhead = 4;
 
     private readonly AsyncDuplexStreamingCall<MulticastRequest, MulticastResponse> _call;
@@ -54,20 +54,20 @@ public sealed class MulticastStream : IAsyncDisposable
         _call = call;
         _options = options;
         _time = time;
-        // The queues above hold at most as many entries as there is room here.
+        // The channels are unbounded, but this gate limits how many entries they can hold.
         _room = new OutstandingGate(options.MaxOutstanding, options.MaxOutstandingBytes);
         _sending = SendAcceptedAsync();
         _receiving = ReceiveAsync();
     }
 
-    /// <summary>Messages accepted by <see cref="SendAsync"/> so far.</summary>
+    /// <summary>The number of messages accepted by <see cref="SendAsync"/> so far.</summary>
     public long AcceptedCount => Interlocked.Read(ref _acceptedCount);
 
-    /// <summary>Receipts that have come back so far, those of refused messages included.</summary>
+    /// <summary>The number of receipts received so far, including those of rejected messages.</summary>
     public long ConfirmedCount => Interlocked.Read(ref _confirmedCount);
 
-    /// <summary>Accepts a message; waits while too many are on their way. The bytes are copied before this returns.</summary>
-    /// <remarks>When the stream has failed it throws what <see cref="CompleteAsync"/> throws. Cancelled: the message was not accepted.</remarks>
+    /// <summary>Queues a message for sending, and waits if too many are outstanding. The payload is copied before this method returns.</summary>
+    /// <remarks>If the stream has failed, this throws the same exception as <see cref="CompleteAsync"/>. If the call is canceled, the message was not accepted.</remarks>
     public ValueTask SendAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
     {
         var message = ByteString.CopyFrom(payload.Span);
@@ -77,8 +77,8 @@ public sealed class MulticastStream : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>One receipt for each message, in the order of sending; ends after <see cref="CompleteAsync"/> with the last one.</summary>
-    /// <remarks>Throws <see cref="MulticastInterruptedException"/> after the last receipt that came when the connection is lost.</remarks>
+    /// <summary>Streams one receipt per message, in send order. After <see cref="CompleteAsync"/>, the sequence ends with the last receipt.</summary>
+    /// <remarks>If the connection is lost, throws <see cref="MulticastInterruptedException"/> after the last receipt that arrived.</remarks>
     public async IAsyncEnumerable<MulticastReceipt> ReadReceiptsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (await _receipts.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
@@ -91,8 +91,8 @@ public sealed class MulticastStream : IAsyncDisposable
         }
     }
 
-    /// <summary>Accepts no further message and waits until everything accepted has its receipt.</summary>
-    /// <remarks>Throws <see cref="MulticastInterruptedException"/> when the connection is lost before. Cancel stops the waiting only.</remarks>
+    /// <summary>Stops accepting messages and waits until every accepted message has a receipt.</summary>
+    /// <remarks>Throws <see cref="MulticastInterruptedException"/> if the connection is lost first. Cancellation only stops the wait.</remarks>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         AcceptNoMore();
@@ -100,7 +100,7 @@ public sealed class MulticastStream : IAsyncDisposable
         if (Volatile.Read(ref _failure) is { } failure) throw failure;
     }
 
-    /// <summary>Sends what was accepted and waits for its receipts, at most <see cref="MulticastOptions.FlushTimeout"/>.</summary>
+    /// <summary>Flushes the accepted messages, waits up to <see cref="MulticastOptions.FlushTimeout"/> for their receipts, and closes the stream.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
@@ -112,7 +112,7 @@ public sealed class MulticastStream : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            // The daemon is silent; disposing the call below ends both loops, and their failure stays readable.
+            // The daemon is not responding. Disposing the call below ends both loops, and their failure remains readable.
         }
         _call.Dispose();
         await finished.ConfigureAwait(false);
@@ -127,14 +127,14 @@ public sealed class MulticastStream : IAsyncDisposable
 
     private void Accept(ByteString message)
     {
-        // Whoever is in is counted before the stream can end, so that a failure reports it as not known.
+        // Count the message before the stream can end, so that a failure reports it as unconfirmed.
         lock (_acceptance)
         {
             if (!_isComplete)
             {
                 _acceptedCount++;
                 _sizes.Enqueue(message.Length);
-                _accepted.Writer.TryWrite(message);   // unbounded and open: it succeeds
+                _accepted.Writer.TryWrite(message);   // Always succeeds: the channel is unbounded and still open.
                 return;
             }
         }
@@ -152,9 +152,9 @@ public sealed class MulticastStream : IAsyncDisposable
     }
 
     private Exception Closed() =>
-        Volatile.Read(ref _failure) ?? (Exception)new InvalidOperationException("The multicast was completed; no further message can be sent.");
+        Volatile.Read(ref _failure) ?? (Exception)new InvalidOperationException("The multicast stream is completed and accepts no more messages.");
 
-    /// <summary>Puts what is ready into requests. A failure is told by the receiving side, which knows the status of the call.</summary>
+    /// <summary>Batches the accepted messages into requests. Failures are reported by the receive loop, which gets the call's status.</summary>
     private async Task SendAcceptedAsync()
     {
         var requests = Channel.CreateBounded<MulticastRequest>(new BoundedChannelOptions(RequestsAhead) { SingleReader = true, SingleWriter = true });
@@ -169,7 +169,7 @@ public sealed class MulticastStream : IAsyncDisposable
         }
         catch (ChannelClosedException)
         {
-            // The writer below failed; so does the receiver.
+            // The write loop failed, so the receive loop fails too and reports it.
         }
         requests.Writer.TryComplete();
         await writing.ConfigureAwait(false);
@@ -184,7 +184,7 @@ public sealed class MulticastStream : IAsyncDisposable
         }
         catch (Exception ended) when (CallEnd.IsSeenIn(ended))
         {
-            // The receiver gets the status of the call and tells everybody.
+            // The receive loop gets the call's status and reports it to all callers.
             requests.Writer.TryComplete();
         }
     }
@@ -229,7 +229,7 @@ public sealed class MulticastStream : IAsyncDisposable
             long number = Interlocked.Increment(ref _confirmedCount);
             string? failure = receipt.Failure.Length > 0 ? receipt.Failure : null;
             var given = new MulticastReceipt(number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs, failure) { IsIndeterminate = receipt.InDoubt };
-            if (!_sizes.TryDequeue(out int bytes)) continue;   // a receipt nobody asked for; counted above, so the end shows it
+            if (!_sizes.TryDequeue(out int bytes)) continue;   // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
             if (_options.DiscardReceipts) _room.Exit(bytes);
             else _receipts.Writer.TryWrite((given, bytes));
         }

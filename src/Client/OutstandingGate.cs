@@ -1,10 +1,7 @@
 namespace Membership.Client;
 
-/// <summary>Lets messages in while few enough messages and bytes are inside; who must wait waits in line.</summary>
-/// <remarks>
-/// Safe for several threads. A message larger than all the room for bytes is let in alone. Closing ends every wait with false,
-/// now and later.
-/// </remarks>
+/// <summary>Limits the number and total size of outstanding messages. Senders over the limit wait in FIFO order.</summary>
+/// <remarks>Thread-safe. A message larger than the byte limit is admitted alone. After the gate is closed, all current and future waits return false.</remarks>
 internal sealed class OutstandingGate(int maxMessages, long maxBytes)
 {
     private readonly Lock _lock = new();
@@ -13,7 +10,7 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
     private long _bytes;
     private bool _closed;
 
-    /// <summary>True: the message is in. False: it would have to wait, or the gate is closed.</summary>
+    /// <summary>Admits a message without waiting. Returns false if it would have to wait or the gate is closed.</summary>
     public bool TryEnter(long bytes)
     {
         lock (_lock)
@@ -24,7 +21,7 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
         }
     }
 
-    /// <summary>True once the message is in; false when the gate was closed. Cancelled: it is not in.</summary>
+    /// <summary>Waits until the message is admitted. Returns false if the gate is closed. A canceled wait does not admit the message.</summary>
     public async ValueTask<bool> EnterAsync(long bytes, CancellationToken cancellationToken)
     {
         LinkedListNode<Waiter> place;
@@ -85,7 +82,7 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
     {
         lock (_lock)
         {
-            if (place.List is null) return;   // it got in, or the gate was closed
+            if (place.List is null) return;   // The waiter was already admitted, or the gate was closed.
             _line.Remove(place);
             place.Value.Entered.TrySetCanceled(cancellationToken);
             AdmitFromLine();

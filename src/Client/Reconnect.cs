@@ -1,7 +1,7 @@
 namespace Membership.Client;
 
-/// <summary>Decides what a stream does after its connection failed: try again after a pause, or give up. Touches nothing.</summary>
-/// <remarks>Single-threaded. The same inputs and the same random numbers give the same decisions.</remarks>
+/// <summary>Decides whether and when a stream reconnects after a connection failure. Performs no I/O.</summary>
+/// <remarks>Not thread-safe. Deterministic for the same inputs and random numbers.</remarks>
 internal sealed class Reconnect(MembershipClientOptions options, Random random)
 {
     private readonly InternalErrorSeries _internalErrors = new(options);
@@ -9,7 +9,7 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
     private int _failures;
     private TimeSpan? _brokenSince;
 
-    /// <summary>The server answered.</summary>
+    /// <summary>Resets the backoff after the server has responded.</summary>
     public void OnConnected()
     {
         _wasConnected = true;
@@ -17,8 +17,8 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
         _brokenSince = null;
     }
 
-    /// <param name="now">Time since any fixed moment, monotonic.</param>
-    /// <returns>The pause before the next try, or null: the failure is final.</returns>
+    /// <param name="now">Monotonic time since an arbitrary origin.</param>
+    /// <returns>The delay before the next attempt, or null if the failure is final.</returns>
     public TimeSpan? OnFailed(TimeSpan now, MembershipReason reason)
     {
         if (IsFinal(reason)) return null;
@@ -26,7 +26,7 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
         {
             _internalErrors.Add(now);
             if (_internalErrors.IsExhausted) return null;
-            _failures = Math.Max(_failures, _internalErrors.Count - 1);   // the pauses grow although each connection succeeds
+            _failures = Math.Max(_failures, _internalErrors.Count - 1);   // Keep increasing the delay even though each connection succeeds.
         }
 
         _brokenSince ??= now;
@@ -35,7 +35,7 @@ internal sealed class Reconnect(MembershipClientOptions options, Random random)
         return isPatient ? NextPause() : null;
     }
 
-    /// <summary>Nothing but a change by a person helps against these.</summary>
+    /// <summary>Returns true for failures that a retry cannot fix without human intervention.</summary>
     private static bool IsFinal(MembershipReason reason) => reason
         is MembershipReason.Denied
         or MembershipReason.Unsupported

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Membership.Client;
 
-/// <summary>Reads a stream of a daemon through losses of its connection. What is asked for again after a loss is the caller's cursor.</summary>
+/// <summary>Reads a server stream and reopens it after a lost connection. The caller's cursor determines where the new stream resumes.</summary>
 internal sealed class ResumingReader<TResponse>(
     string operation, MembershipClientOptions options, Reconnect reconnect, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
     : IDisposable
@@ -11,7 +11,7 @@ internal sealed class ResumingReader<TResponse>(
     private AsyncServerStreamingCall<TResponse>? _call;
     private bool _isConnected;
 
-    /// <summary>The next response of the daemon, from this connection or a later one.</summary>
+    /// <summary>Returns the daemon's next response, reconnecting if necessary.</summary>
     public async Task<TResponse> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)

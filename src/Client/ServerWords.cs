@@ -1,27 +1,27 @@
 namespace Membership.Client;
 
-/// <summary>What this side makes of the daemon's words, where they say more than the status of the call. docs/sdk.md lists them.</summary>
+/// <summary>Interprets the daemon's error codes where they are more specific than the gRPC status. The codes are listed in docs/sdk.md.</summary>
 internal static class ServerWords
 {
-    /// <summary>The subscription's place is no longer kept.</summary>
+    /// <summary>The daemon no longer retains the subscription's position.</summary>
     public const string PositionGone = "POSITION_GONE";
 
-    /// <summary>The subscription's place was never reached: the daemon was restarted.</summary>
+    /// <summary>The subscription's position is ahead of the daemon's stream, because the daemon restarted.</summary>
     public const string PositionAhead = "POSITION_AHEAD";
 
-    /// <summary>A watch of a group was cut off, and the call ended before its reader took the notice.</summary>
+    /// <summary>A group watch was disconnected, and the call ended before the reader received the notification.</summary>
     public const string WatchCut = "WATCH_CUT";
 
-    /// <summary>A session with locks is over.</summary>
+    /// <summary>The lock session has ended and its locks are lost.</summary>
     public const string LocksLost = "LOCKS_LOST";
 
-    /// <summary>Pieces of work would wait for each other's locks for ever.</summary>
+    /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 
-    /// <summary>Where a subscription can go on: a fact of <see cref="PositionGone"/>.</summary>
+    /// <summary>The metadata key, sent with <see cref="PositionGone"/>, for the position after which a subscription can resume.</summary>
     public const string OldestPosition = "oldest_position";
 
-    /// <summary>The reason a word stands for; null: the status decides, as for words of newer daemons.</summary>
+    /// <summary>Maps an error code to a reason. Returns null if the gRPC status decides, as it does for codes from newer daemons.</summary>
     public static MembershipReason? ReasonOf(string? word) => word switch
     {
         "SESSION_CUT" or WatchCut or PositionGone or PositionAhead => MembershipReason.CutOff,
@@ -31,11 +31,11 @@ internal static class ServerWords
         _ => null,
     };
 
-    /// <summary>Whether what a word stands for passes by itself; null: the reason decides.</summary>
+    /// <summary>Returns whether an error code is transient, or null if the reason decides.</summary>
     public static bool? IsTransient(string? word) => word switch
     {
-        "STREAMS_LIMIT" => true,    // other clients come and go
-        "NOT_JOINED" => false,      // the group has to be joined first
+        "STREAMS_LIMIT" => true,    // Capacity becomes free when other clients disconnect.
+        "NOT_JOINED" => false,      // The group must be joined first.
         _ => null,
     };
 }

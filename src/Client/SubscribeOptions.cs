@@ -1,6 +1,6 @@
 namespace Membership.Client;
 
-/// <summary>What of the ring's one order a subscription gives.</summary>
+/// <summary>Selects the start position and the content of a raw ring subscription.</summary>
 /// <example>
 /// <code>
 /// await foreach (var batch in client.SubscribeAsync(new SubscribeOptions { HeadersOnly = true }, cancellationToken))
@@ -11,15 +11,15 @@ namespace Membership.Client;
 /// </example>
 public sealed record SubscribeOptions
 {
-    /// <summary>Continue after this position of the daemon's stream; 0: begin with the current view.</summary>
+    /// <summary>The position in the daemon's stream after which to resume, or 0 to start with the current view.</summary>
     public ulong AfterPosition { get; init; }
 
-    /// <summary>The boot of the daemon that counted <see cref="AfterPosition"/>, 16 hex digits; empty: do not compare.</summary>
+    /// <summary>The incarnation id (16 hex digits) of the daemon that issued <see cref="AfterPosition"/>. Empty skips the check.</summary>
     public string Boot { get; init; } = "";
 
-    /// <summary>Views without messages.</summary>
+    /// <summary>Whether to receive only views and no messages.</summary>
     public bool ViewsOnly { get; init; }
 
-    /// <summary>Messages without their payload, with size and the first 8 bytes of its SHA-256.</summary>
+    /// <summary>Whether to receive each message's size and the first 8 bytes of its SHA-256 hash instead of its payload.</summary>
     public bool HeadersOnly { get; init; }
 }

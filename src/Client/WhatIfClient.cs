@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>What if: what would become of the cluster if something happened, answered by its own rules on a copy. Nothing is changed.</summary>
+/// <summary>Predicts the effect of failures and operator commands by running the cluster's own logic on a copy of its state. Nothing is changed.</summary>
 /// <example>
 /// <code>
 /// var then = await client.WhatIf.SimulateAsync([new Supposition { Power = 1 }], cancellationToken);
@@ -20,10 +20,10 @@ public sealed class WhatIfClient
         _client = client;
     }
 
-    /// <summary>Failures and returns happen at once; what operators say comes after them, in its order.</summary>
-    /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> where the daemon is older than this call.</remarks>
-    /// <param name="suppositions">At least one.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Simulates a scenario. Failures and returning nodes are applied together, followed by operator commands in the given order.</summary>
+    /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
+    /// <param name="suppositions">The events of the scenario. At least one is required.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
     public Task<SimulateResponse> SimulateAsync(IEnumerable<Supposition> suppositions, CancellationToken cancellationToken = default) =>
         _client.CallAsync("Asking what if", call => _service.SimulateAsync(new SimulateRequest { Suppositions = { suppositions } }, call), cancellationToken);
 }

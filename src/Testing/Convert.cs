@@ -6,7 +6,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>What nodes report, in the words of the API.</summary>
+/// <summary>Converts a node's views and quorum state to the API's protobuf messages.</summary>
 internal static class Convert
 {
     public static string Name(NodeId node) => $"n{node.Value}";
@@ -24,11 +24,11 @@ internal static class Convert
         Revision = revision,
     };
 
-    /// <summary>A verdict.</summary>
-    /// <param name="state">The verdict.</param>
-    /// <param name="view">Its view as this node installed it; null before the first.</param>
-    /// <param name="revision">Counts the verdicts of this life from 1.</param>
-    /// <param name="now">When it was reached.</param>
+    /// <summary>Converts a quorum state to its protobuf message.</summary>
+    /// <param name="state">The quorum state.</param>
+    /// <param name="view">The state's view as this node installed it, or null before the first view.</param>
+    /// <param name="revision">The state's sequence number since the node started, beginning at 1.</param>
+    /// <param name="now">The time at which the state was reached.</param>
     public static Proto.Quorum Quorum(QuorumState state, Proto.View? view, ulong revision, Instant now) => new()
     {
         Quorate = state.IsQuorate,
@@ -46,7 +46,7 @@ internal static class Convert
         Flags = { state.Flags },
     };
 
-    /// <summary>When the members of a primary view may act alone, as of now.</summary>
+    /// <summary>Adds the quorum lease times, with the remaining durations relative to now.</summary>
     public static void AddTimes(Proto.Quorum quorum, QuorumLease lease, Instant now)
     {
         quorum.QuorateUntilNs = lease.QuorateUntil.Nanoseconds;
@@ -55,7 +55,7 @@ internal static class Convert
         quorum.ExclusiveInMs = lease.ExclusiveFrom > now ? (long)Math.Ceiling((lease.ExclusiveFrom - now).TotalMilliseconds) : 0;
     }
 
-    /// <summary>The reason of a verdict, with names.</summary>
+    /// <summary>Formats the reason for a quorum state with node names instead of ids.</summary>
     public static string Reason(QuorumState state) => QuorumSentence.WithNames(state.Reason, Name);
 
     private static Proto.ViewMember ViewMember(ViewMember member) =>

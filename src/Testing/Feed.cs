@@ -1,6 +1,6 @@
 namespace Membership.Testing;
 
-/// <summary>Records that count from one, and a signal for whoever waits for the next. Written under the world's lock, read by anybody.</summary>
+/// <summary>An append-only list of records, numbered from 1, that readers can follow. Written under the world's lock and readable from any thread.</summary>
 internal sealed class Feed<T>
 {
     private readonly Lock _gate = new();
@@ -27,12 +27,12 @@ internal sealed class Feed<T>
         changed.TrySetResult();
     }
 
-    /// <summary>Gives the records after a revision, from the last one on when it is 0 or belongs to another life, until cancelled.</summary>
-    /// <param name="afterRevision">What was asked for.</param>
-    /// <param name="requestBoot">The life it was counted in, as asked for; empty: this one.</param>
-    /// <param name="boot">This life.</param>
-    /// <param name="give">Takes one record; the next comes when it is through.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <summary>Streams the records after a revision until canceled. Starts with the latest record if the revision is 0 or from another incarnation.</summary>
+    /// <param name="afterRevision">The revision after which the client asked to resume.</param>
+    /// <param name="requestBoot">The incarnation id that the client sent with the revision. Empty means the current one.</param>
+    /// <param name="boot">The node's current incarnation id.</param>
+    /// <param name="give">Receives each record. The next one follows when its task completes.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     public async Task FollowAsync(ulong afterRevision, string requestBoot, string boot, Func<T, Task> give, CancellationToken cancellationToken)
     {
         bool isOfThisLife = requestBoot.Length == 0 || requestBoot == boot;

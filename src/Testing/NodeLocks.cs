@@ -4,13 +4,13 @@ using Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>Locks of one node, as its daemon would serve them.</summary>
+/// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
 internal sealed class NodeLocks(TestNode node) : LockService.LockServiceBase
 {
     public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
     {
         var program = new TestLocks(node);
-        context.CancellationToken.Register(program.HasHeard.SetResult);   // the client ends the call when it has heard how it ended: after this method
+        context.CancellationToken.Register(program.HasHeard.SetResult);   // The client disposes the call once it has received the final status, which is after this method returns.
         lock (node.World.Gate) node.Open(program);
         try
         {

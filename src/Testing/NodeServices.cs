@@ -4,12 +4,12 @@ using Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>Groups of one node, as its daemon would serve them.</summary>
+/// <summary>The in-memory group service of one test node, equivalent to the daemon's.</summary>
 internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
 {
     public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
-        // In memory a write is complete when it returns.
+        // An in-memory write completes synchronously, so it need not be awaited.
         var session = new TestSession(node, happened => _ = responseStream.WriteAsync(new GroupResponse { Events = { happened } }));
         try
         {
@@ -42,7 +42,7 @@ internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
         new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(ProtoGroups.Member) } };
 }
 
-/// <summary>Quorum of one node, as its daemon would serve it.</summary>
+/// <summary>The in-memory quorum service of one test node, equivalent to the daemon's.</summary>
 internal sealed class NodeQuorum(TestNode node) : QuorumService.QuorumServiceBase
 {
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
@@ -57,7 +57,7 @@ internal sealed class NodeQuorum(TestNode node) : QuorumService.QuorumServiceBas
     }
 }
 
-/// <summary>Status and views of one node, as its daemon would serve them. The raw ring is not served.</summary>
+/// <summary>The in-memory status and view service of one test node, equivalent to the daemon's. The raw ring is not supported.</summary>
 internal sealed class NodeMembership(TestNode node) : MembershipService.MembershipServiceBase
 {
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context)

@@ -3,10 +3,9 @@ using Membership.Links;
 
 namespace Membership.Testing;
 
-/// <summary>A whole cluster inside a unit test: real nodes and real clients, a network in memory, virtual time. No daemon, socket or root.</summary>
+/// <summary>An in-process cluster for unit tests, with real nodes and clients, an in-memory network and virtual time. Needs no daemon, socket or root privileges.</summary>
 /// <remarks>
-/// Time moves when the test says so, and as far as a join or a message of a client needs to be ordered; never by itself. Nodes are numbered
-/// from 1, each has one vote, and half of them is not quorate. Safe for several threads.
+/// Virtual time never passes by itself. It advances when the test advances it, and as far as needed to order a client's join or message. Nodes are numbered from 1 and have one vote each; exactly half of them is not a quorum. This class is thread-safe.
 /// </remarks>
 /// <example>
 /// <code>
@@ -19,7 +18,7 @@ namespace Membership.Testing;
 /// </example>
 public sealed class TestCluster : IAsyncDisposable
 {
-    /// <summary>Longest virtual time <see cref="SettleAsync"/> waits for.</summary>
+    /// <summary>The maximum virtual time for which <see cref="SettleAsync"/> waits.</summary>
     public static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
 
     private readonly VirtualWorld _world = new();
@@ -34,7 +33,7 @@ public sealed class TestCluster : IAsyncDisposable
         for (int position = 0; position < nodes; position++) _world.Nodes.Add(new TestNode(_world, table, position, seed));
     }
 
-    /// <summary>Virtual time since the cluster was made.</summary>
+    /// <summary>The virtual time since the cluster was created.</summary>
     public TimeSpan Now
     {
         get
@@ -43,13 +42,13 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>The numbers of all nodes, running or not.</summary>
+    /// <summary>The ids of all nodes, whether running or not.</summary>
     public IReadOnlyList<int> Nodes => [.. Enumerable.Range(1, _world.Nodes.Count)];
 
-    /// <summary>Makes a cluster and waits until all its nodes are in one view.</summary>
-    /// <param name="nodes">1 to 64.</param>
-    /// <param name="seed">Of the nodes' random sources and boot ids: the same seed and calls give the same course of events.</param>
-    /// <param name="cancellationToken">Gives up before the start.</param>
+    /// <summary>Creates a cluster and waits until all its nodes are in one view.</summary>
+    /// <param name="nodes">The number of nodes, 1 to 64.</param>
+    /// <param name="seed">The seed for the nodes' random numbers and incarnation ids. The same seed and calls produce the same sequence of events.</param>
+    /// <param name="cancellationToken">Checked once, before the cluster is created.</param>
     public static async Task<TestCluster> StartAsync(int nodes = 3, int seed = 1, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -62,7 +61,7 @@ public sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>The client of a node, one for the life of the cluster: through it the code under test sees that node's daemon.</summary>
+    /// <summary>Gets the shared client of a node, through which the code under test uses that node. The same instance is returned for the cluster's lifetime.</summary>
     public MembershipClient Client(int node)
     {
         lock (_world.Gate)
@@ -72,12 +71,12 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Another client of a node, as of another process there. Closed with the cluster at the latest.</summary>
+    /// <summary>Creates an additional client on a node, like a second process. The cluster disposes it if you do not.</summary>
     public MembershipClient NewClient(int node)
     {
         var options = new MembershipClientOptions
         {
-            // Losses are told at once; the pauses are real time and short.
+            // Lost connections are reported immediately. Reconnect delays use real time, so keep them short.
             ReconnectDelayMin = TimeSpan.FromMilliseconds(1),
             ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
             CallTimeout = TimeSpan.FromSeconds(30),
@@ -90,19 +89,19 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>The members of the view in force at a node; empty before its first view, and while it does not run.</summary>
+    /// <summary>Gets the members of a node's current view. Empty before its first view and while the node is not running.</summary>
     public IReadOnlyList<int> Members(int node)
     {
         lock (_world.Gate) return Node(node).Members;
     }
 
-    /// <summary>Does a node see a quorum? False while it does not run.</summary>
+    /// <summary>Returns whether a node has quorum. False while the node is not running.</summary>
     public bool IsQuorate(int node)
     {
         lock (_world.Gate) return Node(node) is { IsUp: true } running && running.Core.Quorum.IsQuorate;
     }
 
-    /// <summary>Cuts the network: nodes of different sides do not hear each other. Nodes in no side are alone. Replaces what was cut before.</summary>
+    /// <summary>Partitions the network so that nodes can communicate only within their own list. Unlisted nodes are isolated. Replaces all earlier network faults.</summary>
     public void Partition(params IReadOnlyList<int>[] sides)
     {
         lock (_world.Gate)
@@ -118,55 +117,55 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>One node no longer hears another; the other way may go on.</summary>
+    /// <summary>Drops all packets from one node to another. The opposite direction is not affected.</summary>
     public void CutOneWay(int from, int to)
     {
         lock (_world.Gate) _world.Cut(Node(from).Id.Value - 1, Node(to).Id.Value - 1);
     }
 
-    /// <summary>Everybody hears everybody again.</summary>
+    /// <summary>Removes all partitions and one-way faults, so that all nodes can communicate again.</summary>
     public void Heal()
     {
         lock (_world.Gate) _world.Heal();
     }
 
-    /// <summary>A node ends as in a crash: its clients lose their connection, the others notice. Time does not move.</summary>
+    /// <summary>Crashes a node. Its clients lose their connections, and the other nodes detect the crash. Virtual time does not advance.</summary>
     public void Crash(int node)
     {
         lock (_world.Gate) Running(node).Crash();
     }
 
-    /// <summary>A node leaves cleanly and ends; time moves as far as that needs.</summary>
+    /// <summary>Shuts a node down gracefully, advancing virtual time as far as needed.</summary>
     public void Stop(int node)
     {
         lock (_world.Gate) Running(node).Leave();
     }
 
-    /// <summary>Starts a node that has ended, with what it kept on disk. It joins as time moves.</summary>
+    /// <summary>Restarts a stopped or crashed node with its persisted state. It rejoins as virtual time advances.</summary>
     public void Start(int node)
     {
         lock (_world.Gate) Node(node).Start();
     }
 
-    /// <summary>Moves time on. Clients that lose their locks meanwhile know it when this returns.</summary>
+    /// <summary>Advances virtual time. Clients that lose their locks in that time have been notified when the task completes.</summary>
     public Task AdvanceAsync(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
         return MoveAsync(() => _world.Run(by));
     }
 
-    /// <summary>Moves time on until a condition holds.</summary>
-    /// <exception cref="TimeoutException">It does not hold after that much virtual time.</exception>
+    /// <summary>Advances virtual time until a condition is true.</summary>
+    /// <exception cref="TimeoutException">The condition is still false after the given virtual time.</exception>
     public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => MoveAsync(() =>
     {
         if (!_world.RunUntil(condition, within)) throw new TimeoutException($"The condition does not hold after {within} of virtual time. {Describe()}");
     });
 
-    /// <summary>Moves time on until every running node is in one view with exactly those it can reach, with quorum decided.</summary>
-    /// <exception cref="TimeoutException">Not within <see cref="SettleLimit"/>, for example because the cuts leave no such views.</exception>
+    /// <summary>Advances virtual time until every running node is in a view with exactly the nodes that it can reach, and quorum is decided.</summary>
+    /// <exception cref="TimeoutException">The cluster did not settle within <see cref="SettleLimit"/>, for example because the network faults allow no such views.</exception>
     public Task SettleAsync() => AdvanceUntilAsync(IsSettled, SettleLimit);
 
-    /// <summary>Closes all clients, then ends all nodes.</summary>
+    /// <summary>Disposes all clients, then stops all nodes.</summary>
     public async ValueTask DisposeAsync()
     {
         MembershipClient[] clients;
@@ -178,7 +177,7 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>The services of a node, for calls that no client of the SDK makes.</summary>
+    /// <summary>Returns a call invoker for a node's services, which also allows calls that the SDK does not make.</summary>
     internal InMemoryCalls CallsTo(int node)
     {
         var called = Node(node);

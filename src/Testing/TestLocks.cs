@@ -5,25 +5,25 @@ using Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>The locks of one client at a node. Under the world's lock.</summary>
+/// <summary>One client's lock session on a test node. Accessed under the world's lock.</summary>
 /// <remarks>
-/// Its program counts as healthy: the node has time for it whenever virtual time moves. By the clock of the client that time lasts for ever; its locks are lost when they are lost in virtual time.
+/// The client is assumed to be healthy, so the node renews its lease whenever virtual time advances. On the client's real clock the lease never expires; locks are lost only when they are lost in virtual time.
 /// </remarks>
 internal sealed class TestLocks(TestNode node)
 {
-    /// <summary>Longest virtual time that a free lock is given to come.</summary>
+    /// <summary>The maximum virtual time to wait for a free lock to be granted.</summary>
     private static readonly TimeSpan GrantLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Moved on after every other request: enough for all nodes of a whole ring to hear of it.</summary>
+    /// <summary>The virtual time to advance after a request other than an acquire, enough for it to reach all nodes of a healthy ring.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(20);
 
     private readonly TestProgram _program = new();
     private readonly HashSet<ulong> _answered = [];
 
-    /// <summary>Given by the node.</summary>
+    /// <summary>The session number, assigned by the node.</summary>
     public uint Number { get; set; }
 
-    /// <summary>The client has heard that its locks are lost, or gone away.</summary>
+    /// <summary>Completes when the client has learned that its locks are lost, or has disconnected.</summary>
     public TaskCompletionSource HasHeard { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ChannelReader<HoldResponse> Answers => _program.Answers;
@@ -59,7 +59,7 @@ internal sealed class TestLocks(TestNode node)
         else node.World.Run(Aftermath);
     }
 
-    /// <summary>It has its answer, or waits for somebody who is there.</summary>
+    /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>
     private bool IsDecided(LockAcquire asked) =>
         _answered.Contains(asked.Request) || !node.IsUp || !node.Core.Quorum.IsQuorate
         || (node.Core.Locks.Find(asked.Name) is { } state && state.Lines.Any(IsOwn) && state.Lines.Any(line => line is { Held: not null, IsLost: false } && !IsOwn(line)));

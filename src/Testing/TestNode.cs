@@ -9,10 +9,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>One node: the real stack, what it would keep on disk, and the sessions of its clients. Under the world's lock.</summary>
+/// <summary>One test node: the real protocol stack, its simulated disk and its client sessions. Accessed under the world's lock.</summary>
 internal sealed class TestNode(VirtualWorld world, NodeTable table, int position, int seed) : INodeEffects, INodeObserver, ITimedNode, IDisposable
 {
-    /// <summary>Ring sequences reserved ahead, as the daemon does.</summary>
+    /// <summary>The number of ring sequence numbers reserved in advance, as in the daemon.</summary>
     private const ulong ReservationBlock = 1024;
 
     private readonly SortedDictionary<uint, TestSession> _sessions = [];
@@ -33,7 +33,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     public bool IsUp => _core is not null;
 
-    /// <summary>Fires when this life of the node ends.</summary>
+    /// <summary>Canceled when this incarnation of the node stops.</summary>
     public CancellationToken Life => _life.Token;
 
     public string BootText => _boot.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
@@ -48,13 +48,13 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     public IReadOnlyList<int> Members => _core?.View is { } view ? [.. view.Members.Select(member => (int)member.Node.Value)] : [];
 
-    /// <summary>In one view with exactly those, quorum decided and the group lists exchanged.</summary>
+    /// <summary>Returns whether this node is in a view with exactly the given nodes, with quorum decided and the group lists exchanged.</summary>
     public bool IsSettledWith(IReadOnlyCollection<int> nodes) =>
         Members.SequenceEqual(nodes) && !Core.Quorum.IsSynchronizing && Core.Quorum.View?.Id == Core.View?.Id && !Core.Groups.IsSynchronising;
 
     public void Start()
     {
-        if (IsUp) throw new InvalidOperationException($"node {Id} runs already");
+        if (IsUp) throw new InvalidOperationException($"node {Id} is already running");
         _life = new CancellationTokenSource();
         _boot++;
         (Views, Verdicts, _lastRegular) = (new Feed<Proto.View>(), new Feed<Proto.Quorum>(), null);
@@ -63,7 +63,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
             ClusterName = "test",
             Nodes = table,
             Self = Id,
-            LinkDown = TimeSpan.FromMilliseconds(600),   // as in the profile lan
+            LinkDown = TimeSpan.FromMilliseconds(600),   // The value of the lan profile.
             Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
         };
         var totem = new TotemOptions { Nodes = table, Self = Id, LinkDown = links.LinkDown };
@@ -78,7 +78,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         _core.Start(world.Now, this);
     }
 
-    /// <summary>The verdict in force, with its times as they are now.</summary>
+    /// <summary>Returns the current quorum state with up-to-date lease times.</summary>
     public Proto.Quorum CurrentQuorum()
     {
         lock (world.Gate)
@@ -89,7 +89,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         }
     }
 
-    /// <summary>Ends as a crash does: the others notice its closed connections.</summary>
+    /// <summary>Simulates a crash. The other nodes detect it through its closed tripwire connections.</summary>
     public void Crash()
     {
         End("stopped");
@@ -99,7 +99,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         }
     }
 
-    /// <summary>Leaves cleanly, then ends.</summary>
+    /// <summary>Leaves the cluster gracefully, then stops.</summary>
     public void Leave()
     {
         Core.Leave(world.Now, this);
@@ -126,7 +126,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     {
         if (!_sessions.Remove(session.Number) || _core is not { } core) return;
         core.EndSession(world.Now, session.Number, this);
-        world.Run(TimeSpan.FromMilliseconds(5));   // enough for the others to hear of it on a whole ring
+        world.Run(TimeSpan.FromMilliseconds(5));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
     public void Open(TestLocks locks)
@@ -138,15 +138,15 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     {
         if (!_locks.Remove(locks.Number) || _core is not { } core) return;
         core.CloseLocks(world.Now, locks.Number, this);
-        world.Run(TimeSpan.FromMilliseconds(20));   // as above
+        world.Run(TimeSpan.FromMilliseconds(20));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
-    /// <summary>Counts the events of all groups in this life.</summary>
+    /// <summary>The position in this incarnation's event stream, which all groups share.</summary>
     public ulong GroupPosition { get; private set; }
 
     public void Expect(ulong counter, PendingReceipt receipt) => _receipts.Add(counter, receipt);
 
-    /// <summary>Ends a life that is left, telling nobody.</summary>
+    /// <summary>Stops the node if it is still running, without notifying the other nodes.</summary>
     public void Dispose()
     {
         if (IsUp) End("stopped");
@@ -166,7 +166,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         _life.Cancel();
     }
 
-    /// <summary>The disk takes no time, and answers only to the life that asked.</summary>
+    /// <summary>Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.</summary>
     private void WhenWritten(Action<MembershipNode> tell)
     {
         var core = Core;
@@ -249,14 +249,14 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     void INodeEffects.Neighbours(NodeSet neighbours)
     {
-        // A crash tells everybody.
+        // No tripwires are needed, because a simulated crash notifies all nodes directly.
     }
 
     void INodeEffects.DiscardReceived()
     {
-        // Nothing waits at a socket.
+        // There is no socket buffer to discard.
     }
 
-    // The core must not be disposed of while it runs.
+    // Deferred, because the core must not be disposed while it is running.
     void INodeEffects.Left() => world.After(TimeSpan.Zero, () => End("left"));
 }

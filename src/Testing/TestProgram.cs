@@ -4,12 +4,12 @@ using Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>What a client is told of its locks, on its way to its call.</summary>
+/// <summary>Queues the lock responses for one test client until its call sends them.</summary>
 internal sealed class TestProgram : LockProgram
 {
     private readonly Channel<HoldResponse> _answers = Channel.CreateUnbounded<HoldResponse>(new UnboundedChannelOptions { SingleReader = true });
 
-    /// <summary>In order; ends with the session.</summary>
+    /// <summary>The responses in order. The channel completes when the session ends.</summary>
     public ChannelReader<HoldResponse> Answers => _answers.Reader;
 
     protected override void Add(HoldResponse answer) => _answers.Writer.TryWrite(answer);

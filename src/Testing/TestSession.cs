@@ -7,20 +7,20 @@ using Proto = Membership.V1;
 
 namespace Membership.Testing;
 
-/// <summary>One client's session at a node. Under the world's lock.</summary>
+/// <summary>One client's group session on a test node. Accessed under the world's lock.</summary>
 internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
 {
-    /// <summary>Longest virtual time that a join, leave or message is given to be ordered.</summary>
+    /// <summary>The maximum virtual time to wait for a join, leave or message to be ordered.</summary>
     private static readonly TimeSpan OrderLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Moved on after each request: enough for what this node has delivered to be delivered everywhere in a whole ring.</summary>
+    /// <summary>The virtual time to advance after each request, enough for this node's deliveries to reach all nodes of a healthy ring.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(5);
 
     private const ulong MessageBytesMax = 16 << 20;
     private readonly List<Membership> _memberships = [];
     private readonly Queue<PendingReceipt> _sent = new();
 
-    /// <summary>Given by the node.</summary>
+    /// <summary>The session number, assigned by the node.</summary>
     public uint Number { get; set; }
 
     public void Handle(Proto.GroupRequest request)
@@ -37,7 +37,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
             case Proto.GroupRequest.RequestOneofCase.Join: Join(request.Join); break;
             case Proto.GroupRequest.RequestOneofCase.Leave: Leave(request.Leave); break;
             case Proto.GroupRequest.RequestOneofCase.Send: Send(request.Send); break;
-            default: break;   // credit: memory is not what a unit test runs out of
+            default: break;   // Credits are ignored, because unit tests need no flow control.
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
 
     private void Join(Proto.JoinGroup join)
     {
-        // In the daemon's order.
+        // Validate in the same order as the daemon.
         if (GroupName.Check(join.Group) is { } why) Refuse(join.Handle, GroupRefusal.BadName, why);
         else if (_memberships.Find(own => own.Handle == join.Handle) is { } other) Refuse(join.Handle, GroupRefusal.HandleInUse, GroupRefusal.HandleSentence(join.Handle, other.Group));
         else if (_memberships.Count >= GroupRefusal.SessionGroupsMax) Refuse(join.Handle, GroupRefusal.GroupsLimit, GroupRefusal.GroupsLimitSentence);
@@ -182,7 +182,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     }
 }
 
-/// <summary>A message that was taken and whose place is not known yet.</summary>
+/// <summary>The receipt of an accepted message whose position in the total order is not known yet.</summary>
 internal sealed class PendingReceipt
 {
     public Proto.Receipt Receipt { get; } = new();

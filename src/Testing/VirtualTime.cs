@@ -2,23 +2,23 @@ using Membership.Links;
 
 namespace Membership.Testing;
 
-/// <summary>A node on virtual time: it says when it is next due, and is woken then.</summary>
+/// <summary>A node that runs on virtual time. It reports its next deadline and is ticked at that time.</summary>
 internal interface ITimedNode
 {
-    /// <summary><see cref="Instant.Never"/> while it does not run.</summary>
+    /// <summary>The time of the node's next tick, or <see cref="Instant.Never"/> while it is not running.</summary>
     Instant NextDeadline { get; }
 
     void OnTick();
 }
 
-/// <summary>The clock of a cluster inside one thread: it jumps to whatever is due next, an event or the deadline of a node.</summary>
-/// <remarks>Events of one instant happen in the order of their making, and before the deadlines of that instant. Nothing is allocated for either.</remarks>
-/// <typeparam name="TNode">What is woken.</typeparam>
-/// <typeparam name="TEvent">What happens between nodes: mostly a datagram that arrives.</typeparam>
-/// <param name="start">The first instant.</param>
+/// <summary>A single-threaded discrete-event clock for a cluster. It jumps to the next due event or node deadline.</summary>
+/// <remarks>Events due at the same instant run in scheduling order, before that instant's node deadlines. Neither allocates memory.</remarks>
+/// <typeparam name="TNode">The type of the nodes to tick.</typeparam>
+/// <typeparam name="TEvent">The type of the scheduled events, usually packet arrivals.</typeparam>
+/// <param name="start">The initial time.</param>
 internal abstract class VirtualTime<TNode, TEvent>(Instant start = default) where TNode : class, ITimedNode
 {
-    /// <summary>How often a condition is looked at while time moves towards it.</summary>
+    /// <summary>The interval of virtual time at which a condition is polled.</summary>
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(1);
 
     private readonly PriorityQueue<TEvent, (long Due, long Order)> _events = new(initialCapacity: 512);
@@ -28,19 +28,19 @@ internal abstract class VirtualTime<TNode, TEvent>(Instant start = default) wher
 
     public Instant Now { get; private set; } = start;
 
-    /// <summary>What has not happened yet, in no order.</summary>
+    /// <summary>The scheduled events that have not run yet, in no particular order.</summary>
     protected IEnumerable<TEvent> Pending => _events.UnorderedItems.Select(static pending => pending.Element);
 
     public void After(TimeSpan delay, TEvent what) => _events.Enqueue(what, ((Now + delay).Nanoseconds, _order++));
 
-    /// <summary>Moves time on.</summary>
+    /// <summary>Advances virtual time by the given duration.</summary>
     public void Run(TimeSpan time)
     {
         var end = Now + time;
         while (RunNext(end)) continue;
     }
 
-    /// <summary>Moves time on until the condition holds; false when it does not within the limit.</summary>
+    /// <summary>Advances virtual time until the condition is true. Returns false if the limit is reached first.</summary>
     public bool RunUntil(Func<bool> condition, TimeSpan limit)
     {
         for (var end = Now + limit; !condition(); Run(Step))
@@ -50,7 +50,7 @@ internal abstract class VirtualTime<TNode, TEvent>(Instant start = default) wher
         return true;
     }
 
-    /// <summary>Lets one thing happen. False: nothing is due any more until the end, which has come.</summary>
+    /// <summary>Runs the next due event or node tick. If none is due by the end time, advances to that time and returns false.</summary>
     private bool RunNext(Instant end)
     {
         var (next, due) = (Instant.Never, default(TNode));

@@ -2,18 +2,18 @@ using Membership.Links;
 
 namespace Membership.Testing;
 
-/// <summary>Virtual time, and a network that delivers after a fixed delay or not at all.</summary>
-/// <remarks>Everything happens under <see cref="Gate"/>.</remarks>
+/// <summary>The simulated environment of a test cluster: virtual time, and a network that delivers packets after a fixed delay or drops them.</summary>
+/// <remarks>All access happens under <see cref="Gate"/>, the world's lock.</remarks>
 internal sealed class VirtualWorld : VirtualTime<TestNode, Action>
 {
-    /// <summary>From one node to another.</summary>
+    /// <summary>The one-way network latency between two nodes.</summary>
     private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(50);
 
     private readonly HashSet<(int From, int To)> _cuts = [];
 
     public Lock Gate { get; } = new();
 
-    /// <summary>Clients that have lost something, each until it has heard so.</summary>
+    /// <summary>One task for each client that lost its locks. It completes when the client has been notified.</summary>
     public List<Task> Farewells { get; } = [];
 
     public bool IsCut(int from, int to) => _cuts.Contains((from, to));
@@ -22,7 +22,7 @@ internal sealed class VirtualWorld : VirtualTime<TestNode, Action>
 
     public void Cut(int from, int to) => _cuts.Add((from, to));
 
-    /// <summary>Carries a datagram, unless it is lost at the start or the end of its way.</summary>
+    /// <summary>Delivers a packet after the network delay, unless the route is blocked when it is sent or when it arrives.</summary>
     public void Carry(int from, int to, LinkId link, ReadOnlySpan<byte> datagram)
     {
         if (IsCut(from, to)) return;

@@ -29,12 +29,12 @@ internal static class BackgroundWork
         }
     });
 
-    /// <summary>Publishes an exception that cannot be thrown to anybody.</summary>
+    /// <summary>Reports to telemetry an exception that has no caller to receive it.</summary>
     public static void Report(Exception failure) => ClientTelemetry.BackgroundFailed(failure);
 
     /// <summary>
-    /// Marks a task whose caller may stop waiting for it, after a timeout or another error that the caller reports. A later failure of
-    /// the task is a consequence of that and raises no <see cref="TaskScheduler.UnobservedTaskException"/>. Awaiting it still throws.
+    /// Marks a task that its caller may stop awaiting after a timeout or another reported error. A later failure of the task is only a
+    /// consequence and does not raise <see cref="TaskScheduler.UnobservedTaskException"/>. Awaiting the task still throws.
     /// </summary>
     public static TTask MayBeAbandoned<TTask>(this TTask task) where TTask : Task
     {

@@ -1,31 +1,31 @@
 namespace Membership.Client;
 
 /// <summary>Runs application callbacks outside the thread pool. A callback that blocks does not hold up the others.</summary>
-/// <remarks>Threads exist only while there is work: more are started whenever callbacks are queued and too few threads are free.</remarks>
+/// <remarks>Threads exist only while there is work. More are started whenever callbacks are queued and too few threads are free.</remarks>
 internal sealed class CallbackThreads
 {
-    /// <summary>Threads that are started ahead of need, so that many blocking callbacks do not wait for one start after another.</summary>
+    /// <summary>The maximum number of spare threads started in advance, so that many blocking callbacks do not wait for sequential thread starts.</summary>
     private const int SparesMax = 4;
 
     private readonly Lock _gate = new();
     private readonly Queue<Action> _queued;
-    private int _free = 1;   // starting, or between two callbacks
+    private int _free = 1;   // Threads that are starting or are between two callbacks.
     private int _busy;
 
     private CallbackThreads(IEnumerable<Action> callbacks) => _queued = new Queue<Action>(callbacks);
 
-    /// <summary>Runs one callback on a thread of its own. Its exception goes to <see cref="BackgroundWork"/>.</summary>
+    /// <summary>Runs a callback on a dedicated thread. Exceptions are reported to <see cref="BackgroundWork"/>.</summary>
     public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
 
-    /// <summary>Returns when every token of a <see cref="BeginCancel"/> is cancelled. Hold no lock that a callback could need.</summary>
+    /// <summary>Blocks until every source passed to <see cref="BeginCancel"/> is canceled. The caller must not hold a lock that a callback could need.</summary>
     public static void WaitUntilCancelled(IEnumerable<CancellationTokenSource> sources)
     {
         foreach (var source in sources) SpinWait.SpinUntil(() => source.IsCancellationRequested);
     }
 
-    /// <summary>Starts to cancel the sources. The task completes when all their callbacks have returned.</summary>
+    /// <summary>Starts canceling the sources. The returned task completes when all their callbacks have returned.</summary>
     /// <remarks>
-    /// <see cref="CancellationTokenSource.CancelAsync"/> would run the callbacks, and so cancel linked tokens, on the pool.
+    /// <see cref="CancellationTokenSource.CancelAsync"/> is not used because it runs callbacks, and so cancels linked tokens, on the thread pool.
     /// </remarks>
     public static Task BeginCancel(IReadOnlyCollection<CancellationTokenSource> sources)
     {
@@ -42,7 +42,7 @@ internal sealed class CallbackThreads
         };
     }
 
-    /// <summary>At the process's thread limit the caller does the work: a loss must be reported, even one callback after another.</summary>
+    /// <summary>Starts a worker thread. At the process's thread limit it runs the callbacks on the calling thread, because a lost lease must always be reported.</summary>
     private void StartThread()
     {
         if (!TryStartThread()) Work();
@@ -67,7 +67,7 @@ internal sealed class CallbackThreads
         while (TakeNext(out var spares) is { } callback)
         {
             while (spares > 0 && TryStartThread()) spares--;
-            lock (_gate) _free -= spares;   // those that could not be started
+            lock (_gate) _free -= spares;   // Subtract the spare threads that could not be started.
             BackgroundWork.Run(callback);
             lock (_gate) (_busy, _free) = (_busy - 1, _free + 1);
         }

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Client;
 
-/// <summary>Awaiting this value continues the method on a thread of its own, where it may block without using the thread pool.</summary>
+/// <summary>An awaitable that continues the method on a dedicated thread, where it may block without using the thread pool.</summary>
 [SuppressMessage("Performance", "CA1822", Justification = "The awaiter pattern requires instance members.")]
 internal readonly struct NewThread : INotifyCompletion
 {
@@ -15,6 +15,6 @@ internal readonly struct NewThread : INotifyCompletion
 
     public void GetResult()
     {
-        // The change of threads has no result.
+        // Switching threads produces no result.
     }
 }

@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Membership.Client;
 
-/// <summary>The system clock with timers that do not need the thread pool, which the application may have blocked.</summary>
-/// <remarks>The process has two, each with one thread, so that work in a short callback cannot delay the expiry of a lease.</remarks>
+/// <summary>A system clock whose timers do not depend on the thread pool, which the application may have starved.</summary>
+/// <remarks>The process has two instances, each with its own thread, so that work in a short callback cannot delay the expiry of a lease.</remarks>
 internal sealed class TimerThread : TimeProvider
 {
     private const long Never = long.MaxValue;
@@ -12,15 +12,15 @@ internal sealed class TimerThread : TimeProvider
     private static readonly TimerThread Detached = new(CallbackThreads.Run);
 
     private readonly Action<Action> _invoke;
-    private Schedule? _schedule;   // not a Lazy, which would remember a refused thread start for ever
+    private Schedule? _schedule;   // Not a Lazy, which would cache a failed thread start forever.
     private object? _scheduleGate;
 
     private TimerThread(Action<Action> invoke) => _invoke = invoke;
 
-    /// <summary>For SDK callbacks that never block: they run on the timer thread. A custom provider keeps its own timers.</summary>
+    /// <summary>Returns a provider for non-blocking SDK callbacks, which run on the timer thread. A custom provider is returned unchanged.</summary>
     public static TimeProvider ForShortCallbacks(TimeProvider time) => time == System ? Inline : time;
 
-    /// <summary>For callbacks that may block: they run on <see cref="CallbackThreads"/>. A custom provider keeps its own timers.</summary>
+    /// <summary>Returns a provider for callbacks that may block, which run on <see cref="CallbackThreads"/>. A custom provider is returned unchanged.</summary>
     public static TimeProvider ForBlockingCallbacks(TimeProvider time) => time == System ? Detached : time;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -37,10 +37,10 @@ internal sealed class TimerThread : TimeProvider
     {
         public Action Fire { get; } = fire;
 
-        /// <summary>In ticks since the schedule was created.</summary>
+        /// <summary>The due time in ticks since the schedule was created.</summary>
         public long DueAt { get; set; }
 
-        /// <summary>Zero or less: the timer fires once.</summary>
+        /// <summary>The repeat interval. If it is zero or less, the timer fires once.</summary>
         public TimeSpan Period { get; set; }
 
         public bool IsDisposed { get; set; }
@@ -56,7 +56,7 @@ internal sealed class TimerThread : TimeProvider
         }
     }
 
-    /// <summary>The armed timers. Every lock operation changes one, so a change takes constant time and rarely wakes the thread.</summary>
+    /// <summary>The set of armed timers. Every distributed lock operation changes a timer, so changes take constant time and rarely wake the thread.</summary>
     private sealed class Schedule
     {
         private readonly object _gate = new();

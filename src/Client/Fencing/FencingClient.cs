@@ -3,16 +3,15 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Fencing: the power of machines, which the cluster cuts so that what must never run twice can start elsewhere.</summary>
+/// <summary>Controls fencing (STONITH), by which the cluster powers off a node so that its exclusive resources can safely start elsewhere.</summary>
 /// <remarks>
-/// A change returns when it took effect at its place of the order; <see cref="WatchAsync"/> tells when the machine is off. Every call fails with <see cref="MembershipReason.Unsupported"/> where the daemon
-/// is older than fencing, and with <see cref="MembershipReason.NotPossibleNow"/> without quorum or without a power device of that machine.
+/// A change returns once it is committed in the total order; use <see cref="WatchAsync"/> to see when the node is off. Calls fail with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support fencing, and with <see cref="MembershipReason.NotPossibleNow"/> if there is no quorum or the node has no fence device.
 /// </remarks>
 /// <example>
 /// <code>
 /// foreach (var machine in (await client.Fencing.ListAsync(cancellationToken)).Machines)
 /// {
-///     Console.WriteLine($"{machine.Name}: {machine.State}, {machine.Reach.Count(static reach => reach.Answers)} nodes can ask its devices");
+///     Console.WriteLine($"{machine.Name}: {machine.State}, {machine.Reach.Count(static reach => reach.Answers)} nodes can reach its fence devices");
 /// }
 /// </code>
 /// </example>
@@ -27,14 +26,14 @@ public sealed class FencingClient
         _client = client;
     }
 
-    /// <summary>The power of all machines as the daemon knows it now.</summary>
+    /// <summary>Gets the power state of all nodes as currently known to the daemon.</summary>
     public async Task<MachineTable> ListAsync(CancellationToken cancellationToken = default)
     {
         var response = await _client.CallAsync("Reading the machines", call => _service.GetMachinesAsync(new GetMachinesRequest(), call), cancellationToken).ConfigureAwait(false);
         return response.Table ?? new MachineTable();
     }
 
-    /// <summary>The machines as they are, then again at each change, through losses of the connection. A reader that is slow gets the newest only.</summary>
+    /// <summary>Streams the power state of all nodes, initially and after each change. Reconnects automatically. A slow reader receives only the latest state.</summary>
     public async IAsyncEnumerable<MachineTable> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var responses = _client.StreamAsync("Watching machines", cancel => _service.WatchMachines(new WatchMachinesRequest(), cancellationToken: cancel), cancellationToken);
@@ -44,21 +43,21 @@ public sealed class FencingClient
         }
     }
 
-    /// <summary>Asks the power devices of a machine, from the daemon's own one, whether it is on. Switches nothing. Takes as long as the devices do: give the client a longer <see cref="MembershipClientOptions.CallTimeout"/> for it.</summary>
-    /// <param name="node">Number of the machine's node.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Queries a node's fence devices for its power status from the connected node, without changing anything. Devices can be slow, so use a longer <see cref="MembershipClientOptions.CallTimeout"/>.</summary>
+    /// <param name="node">The id of the node whose fence devices to test.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
     public Task<TestMachineResponse> TestAsync(uint node, CancellationToken cancellationToken = default) =>
         _client.CallAsync("Testing power devices", call => _service.TestMachineAsync(new TestMachineRequest { Node = node }, call), cancellationToken);
 
-    /// <summary>Has a machine switched off, when what can leave it has left. It stays off until <see cref="SwitchOnAsync"/>, or until somebody starts it by hand.</summary>
-    /// <returns>All machines right after the change.</returns>
+    /// <summary>Fences (powers off) a node after its movable resources have moved away. The node stays off until <see cref="SwitchOnAsync"/> is called or it is started manually.</summary>
+    /// <returns>The power state of all nodes immediately after the request is committed.</returns>
     public Task<MachineTable> SwitchOffAsync(uint node, CancellationToken cancellationToken = default) => SwitchAsync(node, false, cancellationToken);
 
-    /// <summary>Has a machine switched on again, or lets one be that was to be switched off.</summary>
-    /// <returns>All machines right after the change.</returns>
+    /// <summary>Powers a node on again, or cancels a pending power-off.</summary>
+    /// <returns>The power state of all nodes immediately after the request is committed.</returns>
     public Task<MachineTable> SwitchOnAsync(uint node, CancellationToken cancellationToken = default) => SwitchAsync(node, true, cancellationToken);
 
-    /// <summary>What was switched off, the latest first, as the daemon's node has seen it.</summary>
+    /// <summary>Gets the fencing operations that the connected node has seen, newest first.</summary>
     public async Task<IReadOnlyList<SwitchedOff>> GetHistoryAsync(CancellationToken cancellationToken = default) =>
         (await _client.CallAsync("Reading what was switched off", call => _service.GetFencingHistoryAsync(new GetFencingHistoryRequest(), call), cancellationToken).ConfigureAwait(false)).Events;
 

@@ -1,21 +1,21 @@
 namespace Membership.Client;
 
-/// <summary>The messages that came in one event behind its first (GroupMessage.following in group.proto). Each becomes an object only when it is read, so that few are alive at a collection.</summary>
-/// <param name="first">What they have in common with.</param>
-/// <param name="fields">Their fields as they came, found well-formed; the payloads stay there.</param>
-/// <param name="count">How many they are.</param>
+/// <summary>The messages batched after the first one in an event (GroupMessage.following in group.proto). Each is materialized only when it is read, so that few objects survive a garbage collection.</summary>
+/// <param name="first">The event's first message, which supplies the shared fields.</param>
+/// <param name="fields">The encoded fields, already validated. Payloads refer to this buffer.</param>
+/// <param name="count">The number of following messages.</param>
 internal struct FollowingMessages(GroupUpdate.Message first, byte[] fields, int count)
 {
     private int _at;
     private uint _read;
 
-    /// <summary>How many were not read yet.</summary>
+    /// <summary>The number of messages not yet read.</summary>
     public readonly int Count => count - (int)_read;
 
-    /// <summary>What these take of the window.</summary>
+    /// <summary>The bytes of the receive window that the unread messages occupy.</summary>
     public readonly int Bytes => Count == 0 ? 0 : fields.Length - _at;
 
-    /// <summary>The next one, where there is one.</summary>
+    /// <summary>Returns the next message. Call only while unread messages remain.</summary>
     public GroupUpdate.Message Next()
     {
         ReadOnlySpan<byte> rest = fields.AsSpan(_at);

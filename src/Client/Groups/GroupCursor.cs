@@ -2,28 +2,28 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>How far a watch of a group has come: what to ask for after a reconnect, and what of the answer is new.</summary>
+/// <summary>Tracks the progress of a group watch, to resume it after a reconnect and to filter out duplicates.</summary>
 internal sealed class GroupCursor(string group, GroupWatchOptions options)
 {
     private string _ringId = "";
-    private bool _isFirst;      // nothing came on this stream
-    private bool _hasBegun;     // something came on an earlier one, or this
+    private bool _isFirst;      // No response has arrived on the current stream yet.
+    private bool _hasBegun;     // A response has arrived on this stream or an earlier one.
     private Cut? _pendingCut;
 
-    /// <summary>The last one given out, or the one the caller asked to continue after.</summary>
+    /// <summary>The last position returned to the caller, or the one after which the caller asked to resume.</summary>
     public ulong Position { get; private set; } = options.AfterPosition;
 
-    /// <summary>Of the daemon that counted; empty until known.</summary>
+    /// <summary>The incarnation id of the daemon that issued the position. Empty until known.</summary>
     public string Boot { get; private set; } = options.Boot;
 
-    /// <summary>A new stream repeats what it had left out.</summary>
+    /// <summary>Creates the request for a new stream and clears the cached ring id, which a new stream sends again.</summary>
     public WatchGroupRequest NextRequest()
     {
         (_ringId, _isFirst) = ("", true);
         return new WatchGroupRequest { Group = group, Payloads = !options.HeadersOnly, AfterPosition = Position, Boot = Boot };
     }
 
-    /// <summary>The updates that are new, completed; throws when there is a gap before them.</summary>
+    /// <summary>Returns the new updates with omitted fields filled in. Throws if there is a gap before them.</summary>
     public IReadOnlyList<GroupUpdate> Accept(WatchGroupResponse response)
     {
         CheckContinuity(response);
@@ -49,7 +49,7 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
         return accepted;
     }
 
-    /// <summary>Throws when the updates just given out were the last before a cut.</summary>
+    /// <summary>Throws if the daemon disconnected the watch after the updates just returned.</summary>
     public void ThrowIfCut()
     {
         if (_pendingCut is { } cut) throw CutException(cut);
@@ -65,7 +65,7 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
                 if (groupEvent.Message.RingId.Length > 0) _ringId = groupEvent.Message.RingId;
                 return GroupEvents.Delivered(groupEvent, _ringId, sha256);
             default:
-                return null;   // of a newer daemon
+                return null;   // An unknown event type from a newer daemon.
         }
     }
 
@@ -74,15 +74,15 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
         bool isFirst = _isFirst;
         _isFirst = false;
         if (isFirst && response.Boot.Length == 0 && (_hasBegun || Position > 0))
-            throw new SubscriptionCutException(0, Position, $"The daemon is too old to resume the watch of group {group}: what came after position {Position} is lost to this reader.");
+            throw new SubscriptionCutException(0, Position, $"The daemon is too old to resume the watch of group {group}. The watch missed the events after position {Position}.");
         if (isFirst && _hasBegun && Position == 0)
-            throw new SubscriptionCutException(0, 0, $"The connection was lost before the daemon had counted an event: what came of group {group} meanwhile is lost to this reader.");
+            throw new SubscriptionCutException(0, 0, $"The connection was lost before the daemon had assigned a position to resume from. The watch of group {group} missed the events since then.");
         if (response.Boot.Length == 0) return;
         if (Boot.Length > 0 && Boot != response.Boot)
-            throw new SubscriptionCutException(0, Position, $"The daemon was restarted: what came after position {Position} of its former life is lost to this reader.");
+            throw new SubscriptionCutException(0, Position, $"The daemon restarted. This watch missed the events after position {Position} of the previous run.");
         Boot = response.Boot;
     }
 
     private SubscriptionCutException CutException(Cut cut) =>
-        new(cut.Resume, Position, $"The daemon cut this watch of group {group} off after position {Position}: {cut.Reason}");
+        new(cut.Resume, Position, $"The daemon disconnected the watch of group {group} after position {Position}: {cut.Reason}");
 }

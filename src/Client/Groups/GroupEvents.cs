@@ -2,11 +2,11 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Events of the daemon as updates of the program.</summary>
+/// <summary>Converts the daemon's group events to <see cref="GroupUpdate"/> objects.</summary>
 internal static class GroupEvents
 {
-    /// <param name="groupEvent">A change of members.</param>
-    /// <param name="self">This process as a member; nobody for a watch.</param>
+    /// <param name="groupEvent">A membership event.</param>
+    /// <param name="self">This client's member identity, or the default value for a watch.</param>
     public static GroupUpdate.MembersChanged Changed(GroupEvent groupEvent, Member self)
     {
         var membership = groupEvent.Membership;
@@ -22,9 +22,9 @@ internal static class GroupEvents
         { StreamPosition = groupEvent.Position };
     }
 
-    /// <param name="groupEvent">A message.</param>
-    /// <param name="ringId">The ring that ordered it.</param>
-    /// <param name="sha256">In place of its payload; empty: the payload is there.</param>
+    /// <param name="groupEvent">A message event.</param>
+    /// <param name="ringId">The id of the ring that ordered the message.</param>
+    /// <param name="sha256">The hash sent instead of the payload, or empty if the payload is included.</param>
     public static GroupUpdate.Message Delivered(GroupEvent groupEvent, string ringId, ReadOnlyMemory<byte> sha256 = default)
     {
         var message = groupEvent.Message;

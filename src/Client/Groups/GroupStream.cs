@@ -3,11 +3,11 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The one stream of a client that carries all its groups: comes back after a loss and joins them again.</summary>
-/// <remarks>The stream is opened with the first group. What it says is handed out by <see cref="GroupConnection"/>; what is lost with it is told here.</remarks>
+/// <summary>The single stream that carries all of a client's groups. After a lost connection it reconnects and rejoins them.</summary>
+/// <remarks>The stream opens with the first join. <see cref="GroupConnection"/> dispatches responses, and this class reports connection losses.</remarks>
 internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, MembershipClientOptions options, Func<Random> random) : IAsyncDisposable
 {
-    /// <summary>Credit for a little that was read waits so long: it only shows that the program reads, and each one wakes four threads beside a lone message.</summary>
+    /// <summary>The delay before a small amount of credit is returned. Such credit only shows that the client is reading, and each one wakes four threads that compete with a single message.</summary>
     private static readonly TimeSpan SettleAfter = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
@@ -16,13 +16,13 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     private readonly ReadWindow _window = new(options.GroupWindowBytes);
     private readonly CancellationTokenSource _closing = new(Timeout.InfiniteTimeSpan, options.TimeProvider);
     private Task _running = Task.CompletedTask;
-    private volatile GroupConnection? _connection;   // changed under the lock
+    private volatile GroupConnection? _connection;   // Written under the lock.
     private uint _lastHandle;
     private long _messageBytesMax = long.MaxValue;
     private bool _isClosed;
     private ITimer? _settling;
     private int _isSettlingDue;
-    private bool _wasOpen;   // this and the next ones: of the running loop alone
+    private bool _wasOpen;   // This field and those below are used only by the connection loop.
     private string _boot = "";
     private ulong _position;
     private bool _callbackThrew;
@@ -44,7 +44,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         catch (TimeoutException slow)
         {
             await joining.DisposeAsync().ConfigureAwait(false);
-            throw new MembershipException(MembershipReason.TimedOut, $"Joining {name}: no answer within {patience.TotalMilliseconds} ms.", slow);
+            throw new MembershipException(MembershipReason.TimedOut, $"Joining {name}: no response within {patience.TotalMilliseconds} ms.", slow);
         }
         catch
         {
@@ -53,11 +53,11 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>A copy of what is to be sent. Only a lane gives rented memory back, so a client that cannot have one rents none.</summary>
+    /// <summary>Copies a payload for sending. Uses a pooled buffer only if the fast path is available, because only the fast path returns buffers.</summary>
     public ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> payload) => lanes is null ? Payloads.Copy(payload) : Payloads.Rent(payload);
 
-    /// <summary>Takes a message of a group. Throws a definite <see cref="GroupSendException"/> when it cannot be sent.</summary>
-    /// <remarks>Without the session's lock, which whoever hands out what came holds for as many messages at a time.</remarks>
+    /// <summary>Queues a group message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if it cannot be sent.</summary>
+    /// <remarks>Does not take the session's lock, which the dispatcher holds for a whole batch of messages.</remarks>
     public void Send(ProcessGroup group, PendingSend send)
     {
         ThrowIfEnded(group);
@@ -65,19 +65,19 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         if (send.Bytes > max)
         {
             throw new GroupSendException(
-                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.Bytes} bytes, the daemon takes {max}. It was not sent.");
+                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.Bytes} bytes, but the daemon accepts at most {max}. It was not sent.");
         }
         _outbox.Add(send);
-        // A group that ended meanwhile may have done so before the message was there to fail with it.
+        // If the group ended concurrently, it may have failed its pending messages before this one was added.
         if (group.Stage is GroupStage.Ended && _outbox.TryWithdraw(send)) ThrowIfEnded(group);
         _connection?.Wake();
     }
 
-    /// <summary>True: the message was not sent and will not be.</summary>
+    /// <summary>Abandons a pending send. Returns true if the message was not sent and never will be.</summary>
     public bool Withdraw(PendingSend send)
     {
         bool unsent = _outbox.TryWithdraw(send);
-        send.Fail(new GroupSendException(MembershipReason.TimedOut, !unsent, "Sending: nobody waits for the message any more."));
+        send.Fail(new GroupSendException(MembershipReason.TimedOut, !unsent, "Sending: the caller stopped waiting for the message."));
         return unsent;
     }
 
@@ -88,12 +88,12 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         else if (Volatile.Read(ref _isSettlingDue) == 0 && Interlocked.Exchange(ref _isSettlingDue, 1) == 0) SettleLater();
     }
 
-    /// <summary>True: the daemon was asked to, and <see cref="ProcessGroup.Left"/> will complete.</summary>
+    /// <summary>Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.Left"/> will complete.</summary>
     public bool BeginLeave(ProcessGroup group)
     {
         lock (_gate)
         {
-            bool isIn = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted && _connection is { IsOpen: true };   // an open one has asked for each of them
+            bool isIn = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted && _connection is { IsOpen: true };   // An open connection has sent a join for every group in these stages.
             if (!isIn) return false;
             group.Stage = GroupStage.Leaving;
             _connection!.Control(new GroupRequest { Leave = new LeaveGroup { Handle = group.Handle } });
@@ -101,22 +101,22 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>Updates of groups, in the order of the stream; the readers of those in <paramref name="woken"/> are to be woken.</summary>
+    /// <summary>Dispatches updates to their groups in stream order, and adds the groups whose readers must be woken to <paramref name="woken"/>.</summary>
     public void Give(List<(uint Handle, Arrival Arrival)> arrivals, HashSet<ProcessGroup> woken)
     {
         lock (_gate)
         {
-            ProcessGroup? group = null;   // mostly that of the update before
+            ProcessGroup? group = null;   // Cached, because consecutive updates usually belong to the same group.
             foreach (var (handle, arrival) in arrivals)
             {
                 if (group?.Handle != handle && _groups.TryGetValue(handle, out group)) woken.Add(group);
-                if (group is null) OnRead(arrival.Cost, arrival.Connection);   // left meanwhile
+                if (group is null) OnRead(arrival.Cost, arrival.Connection);   // The client has already left the group.
                 else group.OnUpdate(arrival);
             }
         }
     }
 
-    /// <summary>The daemon does not let this client into the group.</summary>
+    /// <summary>Ends a group because the daemon rejected this client's join.</summary>
     public void Refuse(uint handle, MembershipReason reason, GroupRefused refused)
     {
         lock (_gate)
@@ -125,7 +125,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>Null: the group was left.</summary>
+    /// <summary>Returns the group with the given handle, or null if the client has left it.</summary>
     public ProcessGroup? Find(uint handle)
     {
         lock (_gate) return _groups.GetValueOrDefault(handle);
@@ -136,7 +136,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         lock (_gate) _groups.Remove(group.Handle);
     }
 
-    /// <summary>Leaves all groups and ends the stream, within twice <see cref="MembershipClientOptions.CallTimeout"/> or so.</summary>
+    /// <summary>Leaves all groups and closes the stream, within about twice <see cref="MembershipClientOptions.CallTimeout"/>.</summary>
     public async ValueTask DisposeAsync()
     {
         ProcessGroup[] groups;
@@ -189,9 +189,9 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         {
             ObjectDisposedException.ThrowIf(_isClosed, typeof(MembershipClient));
             if (_groups.Values.Any(other => other.Name == name && other.Stage is not GroupStage.Ended))
-                throw new MembershipException(MembershipReason.NotPossibleNow, $"Joining {name}: this client is in that group already, or its leaving is not complete.");
+                throw new MembershipException(MembershipReason.NotPossibleNow, $"Joining {name}: this client is already a member of the group, or is still leaving it.");
             do _lastHandle++;
-            while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // handles wrap around after 2^32 joins
+            while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // Handles wrap around after 2^32 joins.
             var joining = new ProcessGroup(this, _lastHandle, name, group, options);
             _groups.Add(joining.Handle, joining);
             if (_running.IsCompleted) _running = RunAsync();
@@ -200,10 +200,10 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>One connection after the other, until no group needs one or it is of no use.</summary>
+    /// <summary>Connects and reconnects until no group needs a connection or a failure is final.</summary>
     private async Task RunAsync()
     {
-        await Task.Yield();   // the caller holds the lock
+        await Task.Yield();   // The caller holds the lock, so continue asynchronously.
         _callbackThrew = false;
         var reconnect = new Reconnect(options, random());
         long started = options.TimeProvider.GetTimestamp();
@@ -232,7 +232,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>Returns why the connection ended.</summary>
+    /// <summary>Runs one connection and returns the reason why it ended.</summary>
     private async Task<MembershipException> ServeConnectionAsync(Reconnect reconnect)
     {
         _wasOpen = false;
@@ -267,7 +267,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
         catch (Exception broken)
         {
-            // Whatever it was, groups that nobody serves must not look alive.
+            // Report any exception as a failure, so that groups without a connection do not appear to be alive.
             return new MembershipException(MembershipReason.Internal, $"Groups: {broken.Message}", broken);
         }
         finally
@@ -278,7 +278,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>Tells the program. Not null: its callback threw; a program that cannot be told must not believe in its groups, so this loop ends them.</summary>
+    /// <summary>Invokes the ConnectionChanged callback. Returns an error if it threw; the caller then ends all groups, because the application can no longer be notified of their state.</summary>
     private MembershipException? Tell(ConnectionState state)
     {
         try
@@ -293,7 +293,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         }
     }
 
-    /// <summary>Tells everybody that the connection is lost. False: nobody needs another one.</summary>
+    /// <summary>Notifies all groups of a lost connection. Returns false if no new connection is needed.</summary>
     private bool Interrupt(MembershipException cause, bool isFinal)
     {
         lock (_gate)
@@ -303,9 +303,9 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
                 if (isFinal) group.End(cause);
                 else group.OnInterrupted(new GroupUpdate.Interrupted(cause) { StreamPosition = _position, Boot = _boot });
             }
-            if (isFinal || _wasOpen) _outbox.FailAll(cause);   // what was sent while the daemon is away waits for its return
+            if (isFinal || _wasOpen) _outbox.FailAll(cause);   // Messages queued while disconnected stay queued until the daemon is back.
             bool isNeeded = !isFinal && !_isClosed && _groups.Values.Any(static group => group.Stage is not GroupStage.Ended);
-            if (!isNeeded) _running = Task.CompletedTask;   // the next group begins anew
+            if (!isNeeded) _running = Task.CompletedTask;   // The next join starts a new connection loop.
             return isNeeded;
         }
     }

@@ -1,6 +1,6 @@
 namespace Membership.Client;
 
-/// <summary>What a process wants of a group it joins.</summary>
+/// <summary>Options for joining a process group.</summary>
 /// <example>
 /// <code>
 /// await using var group = await client.JoinAsync("orders", new GroupOptions { WithoutOwnMessages = true }, cancellationToken);
@@ -8,14 +8,14 @@ namespace Membership.Client;
 /// </example>
 public sealed record GroupOptions
 {
-    /// <summary>Own messages do not come back as updates; their receipts do. Default false.</summary>
+    /// <summary>Whether to omit this client's own messages from the updates. Their receipts are still returned. Default false.</summary>
     public bool WithoutOwnMessages { get; init; }
 
-    /// <summary>For a process that only sends: updates are thrown away as they come, nothing has to be read. Default false.</summary>
+    /// <summary>Whether to discard all updates, so that a client that only sends does not have to read them. Default false.</summary>
     public bool WithoutUpdates { get; init; }
 }
 
-/// <summary>What of a group a watch gives, and from where on.</summary>
+/// <summary>Selects the start position and the content of a group watch.</summary>
 /// <example>
 /// <code>
 /// await foreach (var update in client.WatchGroupAsync("orders", new GroupWatchOptions { HeadersOnly = true }, cancellationToken))
@@ -26,20 +26,20 @@ public sealed record GroupOptions
 /// </example>
 public sealed record GroupWatchOptions
 {
-    /// <summary>Continue after this position of the daemon's stream of group events (<see cref="GroupUpdate.StreamPosition"/>); 0: begin with the members now.</summary>
+    /// <summary>The <see cref="GroupUpdate.StreamPosition"/> after which to resume, or 0 to start with the current members.</summary>
     public ulong AfterPosition { get; init; }
 
-    /// <summary>The boot of the daemon that counted <see cref="AfterPosition"/>, 16 hex digits; empty: do not compare.</summary>
+    /// <summary>The incarnation id (16 hex digits) of the daemon that issued <see cref="AfterPosition"/>. Empty skips the check.</summary>
     public string Boot { get; init; } = "";
 
-    /// <summary>Messages without their payload, with size and the first 8 bytes of its SHA-256.</summary>
+    /// <summary>Whether to receive each message's size and the first 8 bytes of its SHA-256 hash instead of its payload.</summary>
     public bool HeadersOnly { get; init; }
 }
 
-/// <summary>A message of this process has its place in the order, and was delivered at the own daemon. Whether the others have it is a matter of the level that was asked for.</summary>
-/// <param name="Position">Its place.</param>
-/// <param name="Counter">The own daemon's count of its messages.</param>
-/// <param name="DeliveredAtNs">The own daemon's monotonic clock at delivery, nanoseconds.</param>
+/// <summary>Confirms that a sent message was totally ordered and delivered at the sender's daemon. Whether the other nodes have it depends on the requested delivery level.</summary>
+/// <param name="Position">The message's position in the total order.</param>
+/// <param name="Counter">The sending daemon's message counter.</param>
+/// <param name="DeliveredAtNs">The sending daemon's monotonic clock at delivery, in nanoseconds.</param>
 /// <example>
 /// <code>
 /// var receipt = await group.SendAsync(payload, DeliveryLevel.Safe, cancellationToken);
@@ -48,27 +48,27 @@ public sealed record GroupWatchOptions
 /// </example>
 public readonly record struct GroupReceipt(OrderPosition Position, ulong Counter, long DeliveredAtNs);
 
-/// <summary>A message was not delivered, or it is not known whether it was.</summary>
+/// <summary>The exception that is thrown when a group message was not delivered, or when its outcome is unknown.</summary>
 /// <example>
 /// <code>
 /// catch (GroupSendException failure) when (!failure.IsIndeterminate)
 /// {
-///     // Nobody got it and nobody will: sending it again does no harm.
+///     // No member received the message or ever will, so it is safe to resend.
 /// }
 /// </code>
 /// </example>
 public sealed class GroupSendException : MembershipException
 {
-    /// <summary>Makes one.</summary>
+    /// <summary>Creates the exception, stating whether the message may still have been delivered.</summary>
     public GroupSendException(MembershipReason reason, bool isIndeterminate, string message, Exception? innerException = null)
         : base(reason, message, innerException)
     {
         IsIndeterminate = isIndeterminate;
     }
 
-    /// <summary>False: it was not and will not be delivered to anybody. True: it may have been, or may yet be.</summary>
+    /// <summary>Whether the message may have been delivered or may still be. If false, no member has received it or ever will.</summary>
     public bool IsIndeterminate { get; }
 
-    /// <summary>What the daemon said of the message; null where the failure arose on this side.</summary>
+    /// <summary>The daemon's receipt for the failed message, or null if the failure occurred in the client.</summary>
     internal V1.Receipt? Receipt { get; init; }
 }

@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>What happened in a group, in the one order that all its members see.</summary>
+/// <summary>An event in a process group. All members receive the events in the same total order.</summary>
 /// <example>
 /// <code>
 /// await foreach (var update in group.ReadAllAsync(cancellationToken))
@@ -12,7 +12,7 @@ namespace Membership.Client;
 ///     {
 ///         case GroupUpdate.Message message: Apply(message.Payload); break;
 ///         case GroupUpdate.MembersChanged changed: Console.WriteLine($"{changed.Members.Count} members"); break;
-///         case GroupUpdate.Interrupted: Forget(); break;   // what follows begins anew, with all members in joined
+///         case GroupUpdate.Interrupted: Reset(); break;   // a fresh join follows, with all members in Joined
 ///     }
 /// }
 /// </code>
@@ -23,20 +23,17 @@ public abstract record GroupUpdate
     {
     }
 
-    /// <summary>
-    /// Its place in the one stream of group events of the own daemon: it rises from update to update, over all groups, and begins anew when the daemon
-    /// restarts. What follows it can be read with <see cref="MembershipClient.WatchGroupAsync"/>. Of <see cref="Interrupted"/>: that of the last update before it.
-    /// </summary>
+    /// <summary>The update's position in the connected daemon's event stream, which all groups share. It increases with each update and restarts when the daemon restarts. Pass it to <see cref="MembershipClient.WatchGroupAsync"/> to read later events. For <see cref="Interrupted"/>, it is the position of the preceding update.</summary>
     public ulong StreamPosition { get; init; }
 
-    /// <summary>A message of a member.</summary>
-    /// <param name="Sender">A member of the group at this place of the order.</param>
-    /// <param name="Payload">The bytes as they were sent. They may be kept; nobody changes them. A small one may share its array, of 2 KiB at most, with others.</param>
-    /// <param name="Position">Its place in the one order.</param>
-    /// <param name="Level">How it was delivered.</param>
-    /// <param name="Counter">The sending daemon's count of its messages.</param>
-    /// <param name="ViewNumber">The view it was delivered in.</param>
-    /// <param name="DeliveredAtNs">The own daemon's monotonic clock at delivery, nanoseconds.</param>
+    /// <summary>A message sent by a group member.</summary>
+    /// <param name="Sender">The sender, which is a member of the group at this position in the total order.</param>
+    /// <param name="Payload">The bytes as sent. They never change and may be retained. A small payload may share an array of up to 2 KiB with others.</param>
+    /// <param name="Position">The message's position in the total order.</param>
+    /// <param name="Level">The delivery guarantee with which the message was delivered.</param>
+    /// <param name="Counter">The sending daemon's message counter.</param>
+    /// <param name="ViewNumber">The number of the view in which the message was delivered.</param>
+    /// <param name="DeliveredAtNs">The connected daemon's monotonic clock at delivery, in nanoseconds.</param>
     /// <example>
     /// <code>
     /// if (update is GroupUpdate.Message message) Console.WriteLine($"{message.Sender}: {message.Text}");
@@ -46,28 +43,28 @@ public abstract record GroupUpdate
         Member Sender, ReadOnlyMemory<byte> Payload, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs)
         : GroupUpdate
     {
-        /// <summary>The payload read as UTF-8; what is no UTF-8 becomes U+FFFD.</summary>
+        /// <summary>The payload decoded as UTF-8. Invalid sequences become U+FFFD.</summary>
         public string Text => Encoding.UTF8.GetString(Payload.Span);
 
-        /// <summary>Bytes of the payload, also where it was left out (<see cref="GroupWatchOptions.HeadersOnly"/>).</summary>
+        /// <summary>The payload size in bytes, even if the payload was omitted (<see cref="GroupWatchOptions.HeadersOnly"/>).</summary>
         public uint Size { get; init; }
 
-        /// <summary>First 8 bytes of the payload's SHA-256 where it was left out; empty otherwise.</summary>
+        /// <summary>The first 8 bytes of the payload's SHA-256 hash if the payload was omitted; otherwise empty.</summary>
         public ReadOnlyMemory<byte> Sha256 { get; init; }
 
-        /// <summary><c>n1/77.3: hello</c>: its sender and what it says.</summary>
+        /// <summary>Formats the sender and the text, for example <c>n1/77.3: hello</c>.</summary>
         public override string ToString() => $"{Sender}: {Text}";
     }
 
-    /// <summary>Members came or went. The first update of a group, and the first after <see cref="Interrupted"/>, has this process in <paramref name="Joined"/>.</summary>
-    /// <param name="Members">After the change, in the order of <see cref="Member"/>.</param>
-    /// <param name="Joined">Who came, in the order of <see cref="Member"/>.</param>
-    /// <param name="Left">Who went, in the order of <see cref="Member"/>.</param>
-    /// <param name="Reason">One cause for all of them.</param>
-    /// <param name="Self">This process as a member.</param>
-    /// <param name="ViewId">The regular view in force.</param>
-    /// <param name="ViewNumber">Its number.</param>
-    /// <param name="Change">Counts the changes of this group at the own node; after an interruption it may begin anew.</param>
+    /// <summary>Members joined or left the group. In a group's first update, and in the first after <see cref="Interrupted"/>, <paramref name="Joined"/> contains this client.</summary>
+    /// <param name="Members">The members after the change, in <see cref="Member"/> sort order.</param>
+    /// <param name="Joined">The members that joined, in <see cref="Member"/> sort order.</param>
+    /// <param name="Left">The members that left, in <see cref="Member"/> sort order.</param>
+    /// <param name="Reason">The cause of the change, which applies to all members that joined or left.</param>
+    /// <param name="Self">This client's member identity.</param>
+    /// <param name="ViewId">The id of the current regular view.</param>
+    /// <param name="ViewNumber">The number of the current regular view.</param>
+    /// <param name="Change">The sequence number of this change for the group on the connected node. It may restart after an interruption.</param>
     /// <example>
     /// <code>
     /// if (update is GroupUpdate.MembersChanged { Reason: GroupReason.NodeDown } changed) TakeOver(changed.Left);
@@ -84,22 +81,19 @@ public abstract record GroupUpdate
         ulong Change)
         : GroupUpdate
     {
-        /// <summary>This process came with this change: there is no update before it, or one is missing.</summary>
+        /// <summary>Whether this client joined with this change. If so, this is the first update or earlier updates may be missing.</summary>
         public bool IsOwnJoin => Joined.Contains(Self);
 
-        /// <summary><c>members n1/77.3 n2/78.1, joined n2/78.1 (Join)</c></summary>
+        /// <summary>Formats the change, for example <c>members n1/77.3 n2/78.1, joined n2/78.1 (Join)</c>.</summary>
         public override string ToString() =>
             $"members {string.Join(' ', Members)}{(Joined.Count > 0 ? $", joined {string.Join(' ', Joined)}" : "")}{(Left.Count > 0 ? $", left {string.Join(' ', Left)}" : "")} ({Reason})";
     }
 
-    /// <summary>The membership was lost: changes and messages may be missing here, and the others saw this process leave.</summary>
+    /// <summary>This client lost its group membership. Updates may be missing at this point, and the other members saw this client leave.</summary>
     /// <remarks>
-    /// The group is joined again as soon as the daemon can be reached; <see cref="MembersChanged"/> follows then, with a new
-    /// <see cref="MembersChanged.Self"/>. State built from the updates before has to be built anew, fetched from another member, or completed: what was
-    /// missed lies after <see cref="GroupUpdate.StreamPosition"/> and before that of the own join that follows, and can be read from a daemon that was not
-    /// restarted and has recorded the group meanwhile (it does so for 30 s after it cut a client off, and while another client of it is in the group).
+    /// The client rejoins as soon as the daemon is reachable, and a <see cref="MembersChanged"/> with a new <see cref="MembersChanged.Self"/> follows. State built from earlier updates must be rebuilt, fetched from another member, or caught up. The missed updates lie between <see cref="GroupUpdate.StreamPosition"/> and the position of the new join. They can be read if the daemon has not restarted and kept recording the group, which it does for 30 s after it disconnects a slow client and while another of its clients is a member.
     /// </remarks>
-    /// <param name="Cause">Why; <see cref="MembershipReason.CutOff"/>: this process did not read fast enough.</param>
+    /// <param name="Cause">The cause of the interruption. <see cref="MembershipReason.CutOff"/> means that this client read too slowly.</param>
     /// <example>
     /// <code>
     /// case GroupUpdate.Interrupted interrupted: lost = interrupted; break;
@@ -110,24 +104,24 @@ public abstract record GroupUpdate
     ///         if (update.StreamPosition &gt;= joined.StreamPosition) break;
     ///         Apply(update);
     ///     }
-    ///     break;   // SubscriptionCutException: not all of it is there any more
+    ///     break;   // SubscriptionCutException: some of the missed updates are no longer available
     /// </code>
     /// </example>
     public sealed record Interrupted(MembershipException Cause) : GroupUpdate
     {
-        /// <summary>The boot of the daemon that counted <see cref="GroupUpdate.StreamPosition"/>, 16 hex digits.</summary>
+        /// <summary>The incarnation id (16 hex digits) of the daemon that issued <see cref="GroupUpdate.StreamPosition"/>.</summary>
         public string Boot { get; init; } = "";
 
-        /// <summary><c>interrupted: </c> and why.</summary>
+        /// <summary>Returns <c>interrupted: </c> followed by the cause.</summary>
         public override string ToString() => $"interrupted: {Cause.Message}";
     }
 }
 
-/// <summary>Where a message stands in the one order.</summary>
-/// <remarks>Positions of one ring compare by <see cref="Seq"/>, then <see cref="Index"/>; those of different rings do not.</remarks>
-/// <param name="RingId">The ring that ordered it.</param>
-/// <param name="Seq">Number of the frame in that ring.</param>
-/// <param name="Index">Place in the frame.</param>
+/// <summary>A message's position in the total order.</summary>
+/// <remarks>Positions in one ring are ordered by <see cref="Seq"/>, then <see cref="Index"/>. Positions in different rings are not comparable.</remarks>
+/// <param name="RingId">The id of the ring that ordered the message.</param>
+/// <param name="Seq">The sequence number of the message's frame in that ring.</param>
+/// <param name="Index">The message's index within the frame.</param>
 /// <example>
 /// <code>
 /// Console.WriteLine(receipt.Position);   // 1.2a.9f3c51d0/7.0
@@ -135,6 +129,6 @@ public abstract record GroupUpdate
 /// </example>
 public readonly record struct OrderPosition(string RingId, ulong Seq, uint Index)
 {
-    /// <summary><c>1.2a.9f3c51d0/7.0</c>: ring, frame and place in it.</summary>
+    /// <summary>Formats the ring id, frame number and index, for example <c>1.2a.9f3c51d0/7.0</c>.</summary>
     public override string ToString() => $"{RingId}/{Seq}.{Index}";
 }

@@ -3,31 +3,31 @@ using System.Threading.Channels;
 
 namespace Membership.Client;
 
-/// <summary>The handler of a program that reads a group in place. While its loop waits for updates, the thread that reads the session may call it.</summary>
-/// <remarks>The order holds because that thread does so only while no update waits, and the loop takes its handler back before it looks at them.</remarks>
-/// <param name="updates">What waits for the loop.</param>
-/// <param name="news">Wakes the loop.</param>
+/// <summary>Lets the session's reader thread call an in-place message handler directly while the application's read loop is waiting.</summary>
+/// <remarks>Order is preserved because the reader thread calls the handler only while no update is queued, and the loop withdraws the handler before it reads the queue.</remarks>
+/// <param name="updates">The updates queued for the read loop.</param>
+/// <param name="news">The signal that wakes the read loop.</param>
 internal sealed class LentHandler(ChannelReader<Arrival> updates, ReadSignal news)
 {
     private readonly Lock _calling = new();
     private volatile Action<MessageInPlace>? _handler;
     private ExceptionDispatchInfo? _thrown;
 
-    /// <summary>The loop waits, or did a moment ago.</summary>
+    /// <summary>Whether the read loop is waiting. The value may be momentarily stale.</summary>
     public bool IsThere => _handler is not null;
 
-    /// <summary>Waits for news, and lends the handler meanwhile. Throws what that has thrown.</summary>
+    /// <summary>Waits for an update and makes the handler available in the meantime. Rethrows any exception from the handler.</summary>
     public async ValueTask WaitAsync(Action<MessageInPlace> handler)
     {
         _handler = handler;
         await news.WaitAsync().ConfigureAwait(false);
         _handler = null;
         ExceptionDispatchInfo? thrown;
-        lock (_calling) (thrown, _thrown) = (_thrown, null);   // a call that has begun ends first
+        lock (_calling) (thrown, _thrown) = (_thrown, null);   // The lock waits for a handler call that is in progress.
         thrown?.Throw();
     }
 
-    /// <summary>Hands messages to the handler for as long as it is there, and not beyond a time of <see cref="Environment.TickCount64"/>.</summary>
+    /// <summary>Passes messages to the handler while it is available, until the given <see cref="Environment.TickCount64"/> deadline.</summary>
     public void Call(ref MessageRun run, long until)
     {
         lock (_calling)

@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A message of a group where it lies, valid until the handler that gets it returns: see <see cref="ProcessGroup.ReadInPlaceAsync"/>. Its members mean what those of <see cref="GroupUpdate.Message"/> do.</summary>
+/// <summary>A zero-copy view of a group message, valid only until the handler passed to <see cref="ProcessGroup.ReadInPlaceAsync"/> returns. Its properties match those of <see cref="GroupUpdate.Message"/>.</summary>
 /// <example>
 /// <code>
 /// void Apply(MessageInPlace message) => total += BinaryPrimitives.ReadInt64LittleEndian(message.Payload);
@@ -13,9 +13,9 @@ public readonly ref struct MessageInPlace
     private readonly ref readonly MessageHead _first;
     private readonly uint _behind;
 
-    /// <param name="first">Of the first message of its event.</param>
-    /// <param name="behind">How many places behind that it stands.</param>
-    /// <param name="payload">Its own.</param>
+    /// <param name="first">The header of the first message in the event.</param>
+    /// <param name="behind">This message's offset from the first message.</param>
+    /// <param name="payload">This message's payload.</param>
     internal MessageInPlace(ref readonly MessageHead first, uint behind, ReadOnlySpan<byte> payload)
     {
         _first = ref first;
@@ -23,36 +23,36 @@ public readonly ref struct MessageInPlace
         Payload = payload;
     }
 
-    /// <summary>The bytes as they were sent. Copy what is to be kept.</summary>
+    /// <summary>The bytes as sent. Copy them if you need them after the handler returns.</summary>
     public ReadOnlySpan<byte> Payload { get; }
 
-    /// <summary>A member of the group at this place of the order.</summary>
+    /// <summary>The sender, which is a member of the group at this position in the total order.</summary>
     public Member Sender => _first.Sender;
 
-    /// <summary>Its place in the one order.</summary>
+    /// <summary>The message's position in the total order.</summary>
     public OrderPosition Position => _first.Position with { Index = _first.Position.Index + _behind };
 
-    /// <summary>How it was delivered.</summary>
+    /// <summary>The delivery guarantee with which the message was delivered.</summary>
     public DeliveryLevel Level => _first.Level;
 
-    /// <summary>The sending daemon's count of its messages.</summary>
+    /// <summary>The sending daemon's message counter.</summary>
     public ulong Counter => _first.Counter + _behind;
 
-    /// <summary>The view it was delivered in.</summary>
+    /// <summary>The number of the view in which the message was delivered.</summary>
     public ulong ViewNumber => _first.ViewNumber;
 
-    /// <summary>The own daemon's monotonic clock at delivery, nanoseconds.</summary>
+    /// <summary>The connected daemon's monotonic clock at delivery, in nanoseconds.</summary>
     public long DeliveredAtNs => _first.DeliveredAtNs;
 
-    /// <summary>See <see cref="GroupUpdate.StreamPosition"/>.</summary>
+    /// <summary>The message's position in the connected daemon's event stream. See <see cref="GroupUpdate.StreamPosition"/>.</summary>
     public ulong StreamPosition => _first.StreamPosition + _behind;
 
-    /// <summary>A copy that may be kept.</summary>
+    /// <summary>Copies the message so that it can be kept after the handler returns.</summary>
     public GroupUpdate.Message ToMessage() =>
         new(Sender, Payloads.Copy(Payload), Position, Level, Counter, ViewNumber, DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
 }
 
-/// <summary>All that is known of a message beside its payload.</summary>
+/// <summary>A message's metadata: everything except its payload.</summary>
 internal readonly record struct MessageHead(Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
 {
     public static MessageHead Of(GroupUpdate.Message message) =>

@@ -3,12 +3,12 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The messages of one event where they lie in its response, as far as they were not handed out yet.</summary>
-/// <param name="handle">Of their group.</param>
-/// <param name="head">Of the first one.</param>
-/// <param name="payload">Of the first one.</param>
-/// <param name="following">The fields of the others (GroupMessage.following in group.proto), found well-formed.</param>
-/// <param name="count">How many they are in all.</param>
+/// <summary>A zero-copy cursor over the undispatched messages of one event in a response buffer.</summary>
+/// <param name="handle">The handle of the messages' group.</param>
+/// <param name="head">The header of the first message.</param>
+/// <param name="payload">The payload of the first message.</param>
+/// <param name="following">The encoded fields of the other messages (GroupMessage.following in group.proto), already validated.</param>
+/// <param name="count">The total number of messages.</param>
 internal ref struct MessageRun(uint handle, MessageHead head, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> following, int count)
 {
     private readonly MessageHead _head = head;
@@ -20,10 +20,10 @@ internal ref struct MessageRun(uint handle, MessageHead head, ReadOnlySpan<byte>
 
     public readonly DeliveryLevel Level => _head.Level;
 
-    /// <summary>How many were not handed out yet.</summary>
+    /// <summary>The number of messages not yet dispatched.</summary>
     public readonly int Count => count - (int)_behind;
 
-    /// <summary>Hands the next one out. It counts as read also where the handler throws.</summary>
+    /// <summary>Passes the next message to the handler. The message counts as read even if the handler throws.</summary>
     public void HandNextTo(Action<MessageInPlace> handler)
     {
         var next = new MessageInPlace(in _head, _behind++, _payload);
@@ -31,7 +31,7 @@ internal ref struct MessageRun(uint handle, MessageHead head, ReadOnlySpan<byte>
         handler(next);
     }
 
-    /// <summary>Copies of the next one and of those behind it.</summary>
+    /// <summary>Copies the next message and all remaining ones out of the response buffer.</summary>
     public readonly GroupUpdate.Message Keep(out FollowingMessages others)
     {
         var next = new MessageInPlace(in _head, _behind, _payload).ToMessage();
@@ -39,13 +39,13 @@ internal ref struct MessageRun(uint handle, MessageHead head, ReadOnlySpan<byte>
         return next;
     }
 
-    /// <summary>Takes the payload of the next message from fields that have one.</summary>
+    /// <summary>Consumes and returns the next payload from the encoded fields, which must contain one.</summary>
     public static ReadOnlySpan<byte> TakeFollowing(scoped ref ReadOnlySpan<byte> fields)
     {
         var reader = new WireReader(fields);
         while (reader.Next() && reader.Field != GroupMessage.FollowingFieldNumber)
         {
-            // Protobuf lets other fields stand between them.
+            // Skip other fields, which protobuf allows between the payloads.
         }
         fields = fields[^reader.Left..];
         return reader.Bytes;

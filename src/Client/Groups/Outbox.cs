@@ -2,26 +2,26 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The messages of a session in the order of sending: those without room, those ready to be written, those written without receipt.</summary>
-/// <remarks>Safe for several threads. Holds no connection: what is lost with one is told by <see cref="FailAll"/>.</remarks>
+/// <summary>A session's outgoing messages in send order: waiting for capacity, ready to be written, or written and awaiting a receipt.</summary>
+/// <remarks>Thread-safe. The outbox does not own the connection; its owner reports a connection loss through <see cref="FailAll"/>.</remarks>
 internal sealed class Outbox(MembershipClientOptions options)
 {
-    /// <summary>Messages that may stand in line for room; beyond it sending fails at once.</summary>
+    /// <summary>The maximum number of messages that may wait for capacity. Further sends fail immediately.</summary>
     public const int LineMax = 65536;
 
-    /// <summary>Payload that may stand in line for room; a larger message stands there alone.</summary>
+    /// <summary>The maximum payload bytes that may wait for capacity. A larger message may wait alone.</summary>
     public const long LineBytesMax = 256L << 20;
 
     private readonly Lock _gate = new();
-    private readonly LinkedList<PendingSend> _line = new();   // thousands may give up at once
+    private readonly LinkedList<PendingSend> _line = new();   // A linked list, because thousands of waiters may cancel at once.
     private readonly Queue<PendingSend> _ready = new();
     private readonly Queue<PendingSend> _written = new();
-    private readonly List<PendingSend> _confirmed = [];   // of the reader alone
+    private readonly List<PendingSend> _confirmed = [];   // Used only by the reader thread.
     private long _lineBytes;
     private long _acceptedBytes;
     private ulong _windowMessages = ulong.MaxValue;
 
-    /// <summary>Messages that have room: ready or written.</summary>
+    /// <summary>The number of messages admitted to the send window, whether ready or already written.</summary>
     public int AcceptedCount
     {
         get
@@ -30,7 +30,7 @@ internal sealed class Outbox(MembershipClientOptions options)
         }
     }
 
-    /// <summary>Puts a message at the end. Throws a definite <see cref="GroupSendException"/> when too many stand in line.</summary>
+    /// <summary>Appends a message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if too many messages are waiting.</summary>
     public void Add(PendingSend send)
     {
         lock (_gate)
@@ -41,14 +41,14 @@ internal sealed class Outbox(MembershipClientOptions options)
                 return;
             }
             bool isFull = _line.Count >= LineMax || (_line.Count > 0 && _lineBytes + send.Bytes > LineBytesMax);
-            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_line.Count} messages ({_lineBytes} bytes) stand in line already. Await what was sent before sending more.");
+            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_line.Count} messages ({_lineBytes} bytes) are already queued. Await earlier sends before sending more.");
             send.WaitForRoom();
             send.InLine = _line.AddLast(send);
             _lineBytes += send.Bytes;
         }
     }
 
-    /// <summary>The next request with as many messages as travel together, or null: none is ready.</summary>
+    /// <summary>Returns a request with as many ready messages as fit in one batch, or null if none is ready.</summary>
     public SendToGroup? NextRequest()
     {
         lock (_gate)
@@ -67,7 +67,7 @@ internal sealed class Outbox(MembershipClientOptions options)
         }
     }
 
-    /// <summary>The oldest written message and so many that follow it were delivered; what is in <paramref name="toTell"/> afterwards does not know it yet. False: there are not so many. Called by one thread at a time, as <see cref="Refuse"/> is.</summary>
+    /// <summary>Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are added to <paramref name="toTell"/>. Returns false if fewer messages are outstanding. Calls to this method and <see cref="Refuse"/> must not overlap.</summary>
     public bool Confirm(in GroupReceipt first, uint following, List<PendingSend> toTell)
     {
         TakeOldest(1L + following);
@@ -82,22 +82,22 @@ internal sealed class Outbox(MembershipClientOptions options)
         return areExpected;
     }
 
-    /// <summary>The oldest written message was not delivered here. False: there is none.</summary>
+    /// <summary>Fails the oldest written message, which was not delivered on this node. Returns false if no message is outstanding.</summary>
     public bool Refuse(Receipt receipt)
     {
         TakeOldest(1);
         if (_confirmed is not [var send]) return false;
-        send.Fail(new GroupSendException(MembershipReason.NotPossibleNow, receipt.InDoubt, $"Sending: the message was not delivered here: {receipt.Failure}") { Receipt = receipt });
+        send.Fail(new GroupSendException(MembershipReason.NotPossibleNow, receipt.InDoubt, $"Sending: the message was not delivered on this node: {receipt.Failure}") { Receipt = receipt });
         return true;
     }
 
-    /// <summary>A new connection: how many messages its daemon takes without receipt; 0: any number.</summary>
+    /// <summary>Sets a new connection's send window: the number of messages that the daemon accepts without a receipt, or 0 for no limit.</summary>
     public void OnOpened(ulong windowMessages)
     {
         lock (_gate) _windowMessages = windowMessages == 0 ? ulong.MaxValue : windowMessages;
     }
 
-    /// <summary>The connection is lost: what was written may have been delivered, the rest was not sent.</summary>
+    /// <summary>Fails all messages after a lost connection. Written messages are indeterminate; the others were definitely not sent.</summary>
     public void FailAll(MembershipException cause)
     {
         PendingSend[] inDoubt, unsent;
@@ -110,11 +110,11 @@ internal sealed class Outbox(MembershipClientOptions options)
             _line.Clear();
             _lineBytes = _acceptedBytes = 0;
         }
-        foreach (var send in inDoubt) send.Fail(new GroupSendException(cause.Reason, true, $"{cause.Message} The message was on its way; it is not known whether it was delivered.", cause));
+        foreach (var send in inDoubt) send.Fail(new GroupSendException(cause.Reason, true, $"{cause.Message} The message was in flight; it is not known whether it was delivered.", cause));
         foreach (var send in unsent) send.Fail(new GroupSendException(cause.Reason, false, $"{cause.Message} The message was not sent.", cause));
     }
 
-    /// <summary>Nobody waits for the message any more. True: it was not sent and will not be.</summary>
+    /// <summary>Tries to remove an abandoned message. Returns true if it was not sent and never will be.</summary>
     public bool TryWithdraw(PendingSend send)
     {
         lock (_gate)

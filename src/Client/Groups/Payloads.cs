@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Client;
 
-/// <summary>Payloads on their way between a program and its session.</summary>
+/// <summary>Copies and pools the payload buffers that pass between the application and its session.</summary>
 internal static class Payloads
 {
-    /// <summary>Below it new memory costs less than renting; above it the pool would keep too much.</summary>
+    /// <summary>The size range for pooled buffers. Below it, allocating is cheaper than renting; above it, the pool would retain too much memory.</summary>
     private const int RentedBytesMin = 512, RentedBytesMax = 128 * 1024;
 
-    /// <summary>A copy. <c>ToArray</c> fills the memory with zeros first, which costs a large message as much as the copying.</summary>
+    /// <summary>Copies a payload into a new array. Avoids <c>ToArray</c>, which first zeroes the memory and so doubles the cost for a large message.</summary>
     public static byte[] Copy(ReadOnlySpan<byte> payload)
     {
         byte[] copy = GC.AllocateUninitializedArray<byte>(payload.Length);
@@ -17,7 +17,7 @@ internal static class Payloads
         return copy;
     }
 
-    /// <summary>A copy that is needed only until it is written: its memory is then still in the processor's cache for the next one.</summary>
+    /// <summary>Copies a payload into a pooled buffer that is needed only until it is written, so the next message finds the memory in the CPU cache.</summary>
     public static ReadOnlyMemory<byte> Rent(ReadOnlySpan<byte> payload)
     {
         if (!IsRented(payload.Length)) return Copy(payload);
@@ -26,7 +26,7 @@ internal static class Payloads
         return copy.AsMemory(0, payload.Length);
     }
 
-    /// <summary>What <see cref="Rent"/> gave is written, and nobody looks at it any more. What is never written is left to the garbage collector.</summary>
+    /// <summary>Returns a buffer from <see cref="Rent"/> to the pool once it is written and no longer referenced. Unwritten buffers are left to the garbage collector.</summary>
     public static void Return(ReadOnlyMemory<byte> copy)
     {
         if (IsRented(copy.Length) && MemoryMarshal.TryGetArray(copy, out var rented) && rented.Array is { } array) ArrayPool<byte>.Shared.Return(array);

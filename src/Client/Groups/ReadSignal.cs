@@ -2,7 +2,7 @@ using System.Threading.Tasks.Sources;
 
 namespace Membership.Client;
 
-/// <summary>Wakes the one reader of a group: on the thread that raises it, or on the pool, as whoever raises it says. Raised while nobody waits, it ends the next wait.</summary>
+/// <summary>An auto-reset signal that wakes a group's single reader, either inline or on the thread pool. If no one is waiting, it completes the next wait.</summary>
 internal sealed class ReadSignal : IValueTaskSource
 {
     private readonly Lock _gate = new();

@@ -1,16 +1,13 @@
 namespace Membership.Client;
 
-/// <summary>Counts the bytes of events that came and were not read yet, and what of it the daemon may be given credit for. Holds no connection.</summary>
-/// <remarks>
-/// Safe for several threads. Events of a lost connection still take room until they are read, but earn no credit: a new connection
-/// opens with the room that is left.
-/// </remarks>
+/// <summary>The receive window. Tracks the bytes received but not yet read, and the flow control credit owed to the daemon. Independent of any connection.</summary>
+/// <remarks>Thread-safe. Events from a lost connection occupy the window until they are read but earn no credit, so a new connection opens with the remaining capacity.</remarks>
 internal sealed class ReadWindow(long bytes)
 {
-    /// <summary>A new connection is not opened while more than this part of the window is unread.</summary>
+    /// <summary>A new connection is not opened while more than this fraction of the window is unread.</summary>
     private const double UnreadMaxToOpen = 0.75;
 
-    /// <summary>Credit from this part of the window on is given at once; less of it waits for <see cref="Settle"/>.</summary>
+    /// <summary>Credit is sent immediately once it reaches the window size divided by this number. Smaller amounts wait for <see cref="Settle"/>.</summary>
     private const int CreditParts = 16;
 
     private readonly Lock _gate = new();
@@ -20,7 +17,7 @@ internal sealed class ReadWindow(long bytes)
     private long _due;
     private bool _isSettling;
 
-    /// <summary>Bytes that came and were not read yet, of all connections.</summary>
+    /// <summary>The bytes received but not yet read, across all connections.</summary>
     public long Unread
     {
         get
@@ -29,7 +26,7 @@ internal sealed class ReadWindow(long bytes)
         }
     }
 
-    /// <summary>Which connection events come from now.</summary>
+    /// <summary>The sequence number of the current connection.</summary>
     public int Connection
     {
         get
@@ -38,7 +35,7 @@ internal sealed class ReadWindow(long bytes)
         }
     }
 
-    /// <summary>Begins a connection; returns the window it is to ask for, bytes.</summary>
+    /// <summary>Starts a new connection and returns the window size in bytes that it should request.</summary>
     public uint Open()
     {
         lock (_gate)
@@ -50,7 +47,7 @@ internal sealed class ReadWindow(long bytes)
         }
     }
 
-    /// <summary>Completes when enough was read for a new connection.</summary>
+    /// <summary>Completes when enough has been read to open a new connection.</summary>
     public Task WaitForRoomAsync()
     {
         lock (_gate)
@@ -61,14 +58,14 @@ internal sealed class ReadWindow(long bytes)
         }
     }
 
-    /// <summary>An event came and waits to be read.</summary>
+    /// <summary>Records the bytes of an event that was received and is not yet read.</summary>
     public void OnReceived(long cost)
     {
         lock (_gate) _unread += cost;
         ClientTelemetry.Queued(cost);
     }
 
-    /// <summary>An event that came on this connection was read. True: there is enough credit now to tell the daemon at once.</summary>
+    /// <summary>Records that an event from the given connection was read. Returns true if enough credit has accumulated to send it immediately.</summary>
     public bool OnRead(long cost, int connection)
     {
         ClientTelemetry.Queued(-cost);
@@ -86,13 +83,13 @@ internal sealed class ReadWindow(long bytes)
         }
     }
 
-    /// <summary>What was read is to be credited now, however little it is.</summary>
+    /// <summary>Makes the accumulated credit due now, however small it is.</summary>
     public void Settle()
     {
         lock (_gate) _isSettling = true;
     }
 
-    /// <summary>The credit the daemon is to be given now; 0: none.</summary>
+    /// <summary>Returns and resets the credit to send to the daemon now, or 0 if none is due.</summary>
     public ulong TakeCredit()
     {
         lock (_gate)

@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The call that carries a client's groups, with responses that stay bytes: made into objects, each message would take three times as long.</summary>
+/// <summary>The gRPC call for a group session. Responses stay raw bytes, because parsing them into objects would triple the time per message.</summary>
 internal static class SessionCall
 {
     private static readonly Method<GroupRequest, byte[]> Method = new(

@@ -4,10 +4,10 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>An event of a session's response, where it lies: what it is, and its fields undecoded.</summary>
+/// <summary>A zero-copy view of one event in a session response: its kind and its undecoded fields.</summary>
 internal readonly ref struct SessionEvent
 {
-    /// <exception cref="InvalidDataException">These bytes are no event.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a valid event.</exception>
     public SessionEvent(ReadOnlySpan<byte> encoded)
     {
         Encoded = encoded;
@@ -37,7 +37,7 @@ internal readonly ref struct SessionEvent
     public ReadOnlySpan<byte> Body { get; }
 }
 
-/// <summary>Makes updates and receipts of what is frequent in a session's responses, without an object of the contract for each. Remembers what the daemon says only once.</summary>
+/// <summary>Decodes messages and receipts without allocating protobuf objects, and remembers the fields that the daemon sends only once.</summary>
 internal sealed class SessionDecoder
 {
     private string _messageRing = "";
@@ -46,11 +46,11 @@ internal sealed class SessionDecoder
     private Member _sender;
     private byte[] _senderBytes = [];
 
-    /// <summary>A message and those that follow it.</summary>
+    /// <summary>Decodes a message event, including its following messages.</summary>
     public MessageRun Messages(in SessionEvent happened)
     {
         uint handle = 0, index = 0;
-        int count = 0, begin = 0, end = 0;   // of those that follow
+        int count = 0, begin = 0, end = 0;   // The number and byte range of the following messages.
         ulong counter = 0, seq = 0, view = 0;
         var level = DeliveryLevel.Unspecified;
         var sender = default(Member);
@@ -76,7 +76,7 @@ internal sealed class SessionDecoder
         return new MessageRun(handle, head, payload, happened.Body[begin..end], 1 + count);
     }
 
-    /// <summary>The receipt of a delivered message, and for how many more it stands; null: this one tells of a failure.</summary>
+    /// <summary>Decodes the receipt of a delivered message and the number of further messages that it covers. Returns null for a failure receipt.</summary>
     public GroupReceipt? Receipt(ReadOnlySpan<byte> receipt, out uint following)
     {
         following = 0;
@@ -100,7 +100,7 @@ internal sealed class SessionDecoder
         return new GroupReceipt(new OrderPosition(_receiptRing, seq, index), counter, time);
     }
 
-    // Messages of one sender mostly follow each other.
+    // The last sender is cached, because consecutive messages usually have the same sender.
     private Member Sender(ReadOnlySpan<byte> member)
     {
         if (member.SequenceEqual(_senderBytes)) return _sender;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 
 namespace Membership.Client;
 
-/// <summary>Runs a class whenever this program has a lock, for as long as the host runs.</summary>
+/// <summary>A hosted service that runs an <see cref="IClusterSingleton"/> whenever this client holds its lock.</summary>
 internal sealed partial class ClusterSingletonService<T>(
     string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger) : BackgroundService
     where T : class, IClusterSingleton
@@ -25,7 +25,7 @@ internal sealed partial class ClusterSingletonService<T>(
             }
             catch (MembershipException failure)
             {
-                // Nothing of it is a reason to end the program: the daemon may start later.
+                // Do not stop the host: the daemon may start later.
                 if (failure.Message != last) LogNotObtained(logger, failure.Message);
                 last = failure.Message;
             }
@@ -35,7 +35,7 @@ internal sealed partial class ClusterSingletonService<T>(
             }
 
             await Task.Delay(Delays.AsPause(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // others may want it too
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // The delay gives other clients a chance to acquire the lock.
         }
     }
 
@@ -54,19 +54,19 @@ internal sealed partial class ClusterSingletonService<T>(
         }
         catch (Exception)
         {
-            // It was cancelled, and says so in its own way.
+            // The work was canceled, and may report that with any exception type.
         }
 
         LogEnded(logger, name, held.FencingToken);
     }
 
-    [LoggerMessage(EventId = 5111, Level = LogLevel.Information, Message = "{Lock} begins here (token {Token}).")]
+    [LoggerMessage(EventId = 5111, Level = LogLevel.Information, Message = "{Lock} started in this process (fencing token {Token}).")]
     private static partial void LogBegins(ILogger logger, string @lock, ulong token);
 
-    [LoggerMessage(EventId = 5112, Level = LogLevel.Information, Message = "{Lock} has ended here (token {Token}).")]
+    [LoggerMessage(EventId = 5112, Level = LogLevel.Information, Message = "{Lock} stopped in this process (fencing token {Token}).")]
     private static partial void LogEnded(ILogger logger, string @lock, ulong token);
 
-    [LoggerMessage(EventId = 5113, Level = LogLevel.Error, Message = "{Lock} has failed here (token {Token}); whoever gets the lock next begins again.")]
+    [LoggerMessage(EventId = 5113, Level = LogLevel.Error, Message = "{Lock} failed in this process (fencing token {Token}). The next holder of the lock restarts it.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string @lock, ulong token);
 
     [LoggerMessage(EventId = 5114, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 
 namespace Membership.Client;
 
-/// <summary>Serves one resource for as long as the host runs.</summary>
+/// <summary>A hosted service that serves one consumer resource for the lifetime of the host.</summary>
 internal sealed partial class FailoverConsumerService<T>(
     string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger) : BackgroundService
     where T : class, IFailoverConsumer
@@ -22,7 +22,7 @@ internal sealed partial class FailoverConsumerService<T>(
             }
             catch (MembershipException failure)
             {
-                // Nothing of it is a reason to end the program: the daemon may start later, and the configuration may get the resource later.
+                // Do not stop the host: the daemon may start later, or the resource may be configured later.
                 if (failure.Message != last) LogNotServed(logger, failure.Message);
                 last = failure.Message;
                 await Task.Delay(Delays.AsPause(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
@@ -46,19 +46,19 @@ internal sealed partial class FailoverConsumerService<T>(
         }
         catch (Exception)
         {
-            // It was cancelled, and says so in its own way.
+            // The work was canceled, and may report that with any exception type.
         }
 
         LogEnded(logger, hold.Name, hold.Number);
     }
 
-    [LoggerMessage(EventId = 5101, Level = LogLevel.Information, Message = "{Resource} begins here (start {Number}).")]
+    [LoggerMessage(EventId = 5101, Level = LogLevel.Information, Message = "{Resource} started in this process (fencing token {Number}).")]
     private static partial void LogBegins(ILogger logger, string resource, ulong number);
 
-    [LoggerMessage(EventId = 5102, Level = LogLevel.Information, Message = "{Resource} has ended here (start {Number}).")]
+    [LoggerMessage(EventId = 5102, Level = LogLevel.Information, Message = "{Resource} stopped in this process (fencing token {Number}).")]
     private static partial void LogEnded(ILogger logger, string resource, ulong number);
 
-    [LoggerMessage(EventId = 5103, Level = LogLevel.Error, Message = "{Resource} has failed here (start {Number}); the cluster starts it again, here or on another node.")]
+    [LoggerMessage(EventId = 5103, Level = LogLevel.Error, Message = "{Resource} failed in this process (fencing token {Number}). The cluster restarts it on this node or another.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string resource, ulong number);
 
     [LoggerMessage(EventId = 5104, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]

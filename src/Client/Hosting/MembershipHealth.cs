@@ -4,14 +4,13 @@ using Microsoft.Extensions.Options;
 
 namespace Membership.Client;
 
-/// <summary>Asks the daemon for quorum and the cluster's problems when a health check wants to know, and remembers since when it is not well.</summary>
+/// <summary>Queries the daemon for quorum and cluster problems on behalf of the health checks, and tracks how long a failure has lasted.</summary>
 /// <remarks>
-/// No hair trigger: a restart of the daemon or a view change is over before <see cref="Grace"/>, and until then a check is degraded at most. Problems are shown and change no check: whether this program can work
-/// does not follow from a disk that is full elsewhere. Safe for several threads; two checks at the same time ask once each.
+/// A check is at most degraded until <see cref="Grace"/> has passed, which is longer than a daemon restart or a view change takes. Cluster problems are reported but do not affect the result, because a full disk on another node does not stop this client from working. Thread-safe; concurrent checks each send their own query.
 /// </remarks>
 internal sealed class MembershipHealth(MembershipClient client, IOptions<MembershipClientOptions> options)
 {
-    /// <summary>How long something must last to be more than a passing trouble.</summary>
+    /// <summary>How long a failure must last before it is no longer considered transient.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
 
     private readonly TimeProvider _time = options.Value.TimeProvider;
@@ -19,7 +18,7 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
     private long? _unreachableSince;
     private long? _inquorateSince;
 
-    /// <summary>What the daemon answers now, or why it does not, and for how long that has been so.</summary>
+    /// <summary>Queries the daemon and returns its response or the error, with the duration of any ongoing failure.</summary>
     public async Task<Finding> AskAsync(CancellationToken cancellationToken)
     {
         try
@@ -38,7 +37,7 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
         }
     }
 
-    // Whoever logs a check writes its exception, with every frame of each cause, at each poll: the sentence and the reason are enough.
+    // Health check loggers write the exception with all inner stack traces on every poll, so keep only the message and the reason.
     private static MembershipException Told(MembershipException failure) => new(failure.Reason, failure.Message) { Word = failure.Word, Metadata = failure.Metadata };
 
     private TimeSpan Lasting(ref long? since, bool isSo)
@@ -48,7 +47,7 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
         return since is { } start ? _time.GetElapsedTime(start) : TimeSpan.Zero;
     }
 
-    /// <summary>One answer, or its failure; the times are zero where all is well.</summary>
+    /// <summary>The result of one query. The durations are zero while the daemon is reachable and quorate.</summary>
     public sealed record Finding(Quorum? Quorum, IReadOnlyList<string> Problems, MembershipException? Failure, TimeSpan Unreachable, TimeSpan Inquorate)
     {
         public IReadOnlyDictionary<string, object> Values { get; } = Quorum is null
@@ -57,19 +56,19 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
     }
 }
 
-/// <summary>Is the daemon reachable? Says nothing about the cluster.</summary>
+/// <summary>Checks whether the daemon is reachable, regardless of the state of the cluster.</summary>
 internal sealed class ConnectedHealthCheck(MembershipHealth health) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var found = await health.AskAsync(cancellationToken).ConfigureAwait(false);
-        if (found.Failure is not { } failure) return HealthCheckResult.Healthy("the daemon answers");
-        string text = $"the daemon has not answered for {found.Unreachable.TotalSeconds:0} s: {failure.Message}";
+        if (found.Failure is not { } failure) return HealthCheckResult.Healthy("the daemon is responding");
+        string text = $"the daemon has not responded for {found.Unreachable.TotalSeconds:0} s: {failure.Message}";
         return found.Unreachable < MembershipHealth.Grace ? HealthCheckResult.Degraded(text, failure) : new HealthCheckResult(context.Registration.FailureStatus, text, failure);
     }
 }
 
-/// <summary>May this side of the cluster act?</summary>
+/// <summary>Checks whether this node's partition has quorum.</summary>
 internal sealed class QuorateHealthCheck(MembershipHealth health) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers the <see cref="MembershipClient"/> of a program.</summary>
+/// <summary>Registers a <see cref="MembershipClient"/> and cluster-managed services for dependency injection.</summary>
 /// <example>
 /// <code>
 /// builder.Services.AddMembership(options => options.Endpoint = "unix:///run/membership/api.sock");
@@ -16,22 +16,21 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// </example>
 public static class MembershipServiceCollectionExtensions
 {
-    /// <summary>Tag of the health check that says whether the program should be given work.</summary>
+    /// <summary>The tag of the readiness health check, which reports whether the application should receive work.</summary>
     public const string ReadyTag = "ready";
 
-    /// <summary>Name of the health check that is unhealthy when the daemon has not been reachable for a while.</summary>
+    /// <summary>The name of the health check that is unhealthy when the daemon has been unreachable for 10 s.</summary>
     public const string ConnectedCheck = "membership-connected";
 
-    /// <summary>Name of the health check that is unhealthy when this side of the cluster has had no quorum for a while.</summary>
+    /// <summary>The name of the health check that is unhealthy when this node's partition has had no quorum for 10 s.</summary>
     public const string QuorateCheck = "membership-quorate";
 
     /// <summary>
-    /// Adds one <see cref="MembershipClient"/> for the whole program, closed with it, its options, checked when the host starts, and two health
-    /// checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
+    /// Registers a singleton <see cref="MembershipClient"/> that is disposed with the host, its options (validated at startup), and two health checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
     /// </summary>
-    /// <remarks>Calling it again only adds to the options.</remarks>
-    /// <param name="services">Where to add them.</param>
-    /// <param name="configure">Changes the options; null: the daemon of this machine.</param>
+    /// <remarks>Further calls only add to the options.</remarks>
+    /// <param name="services">The service collection to add to.</param>
+    /// <param name="configure">Configures the options. If null, the client connects to the local daemon.</param>
     public static IServiceCollection AddMembership(this IServiceCollection services, Action<MembershipClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -50,18 +49,17 @@ public static class MembershipServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Has the cluster run a class of this program in one program at a time: on the node that owns the resource <paramref name="name"/> of type <c>consumer</c>. It is made anew for each start, in a
-    /// scope of its own, and cancelled in time when the resource goes elsewhere. When the host stops, the resource is given back first.
+    /// Registers a class that the cluster runs in one process at a time, on the node that owns the <c>consumer</c> resource <paramref name="name"/>. Each start creates an instance in its own scope, and its work is canceled before the resource starts elsewhere. When the host stops, the resource is released first.
     /// </summary>
-    /// <remarks>Adds <see cref="AddMembership"/> as well.</remarks>
+    /// <remarks>Also calls <see cref="AddMembership"/>.</remarks>
     /// <example>
     /// <code>
     /// builder.Services.AddFailoverConsumer&lt;Report&gt;("report");
     /// </code>
     /// </example>
-    /// <typeparam name="T">The class; registered as scoped unless it is registered already.</typeparam>
-    /// <param name="services">Where to add it.</param>
-    /// <param name="name">Of the resource in the configuration of the cluster.</param>
+    /// <typeparam name="T">The class to run. It is registered as scoped unless it is already registered.</typeparam>
+    /// <param name="services">The service collection to add to.</param>
+    /// <param name="name">The resource's name in the cluster configuration.</param>
     public static IServiceCollection AddFailoverConsumer<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
         where T : class, IFailoverConsumer
     {
@@ -71,18 +69,17 @@ public static class MembershipServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Runs a class in one program of the cluster at a time: in the one that has the lock <paramref name="name"/>. It is made anew for each start, in a scope of its own, and cancelled when the lock is lost. Nothing
-    /// is configured for it; where operators shall see and move the work, <see cref="AddFailoverConsumer"/> is the better choice.
+    /// Registers a class that runs in one process of the cluster at a time: the one that holds the lock <paramref name="name"/>. Each start creates an instance in its own scope, and its work is canceled if the lock is lost. It needs no cluster configuration. If operators need to see and move the work, use <see cref="AddFailoverConsumer"/> instead.
     /// </summary>
-    /// <remarks>Adds <see cref="AddMembership"/> as well.</remarks>
+    /// <remarks>Also calls <see cref="AddMembership"/>.</remarks>
     /// <example>
     /// <code>
     /// builder.Services.AddClusterSingleton&lt;Mailer&gt;("mailer");
     /// </code>
     /// </example>
-    /// <typeparam name="T">The class; registered as scoped unless it is registered already.</typeparam>
-    /// <param name="services">Where to add it.</param>
-    /// <param name="name">Of the lock.</param>
+    /// <typeparam name="T">The class to run. It is registered as scoped unless it is already registered.</typeparam>
+    /// <param name="services">The service collection to add to.</param>
+    /// <param name="name">The name of the lock.</param>
     public static IServiceCollection AddClusterSingleton<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
         where T : class, IClusterSingleton
     {

@@ -1,20 +1,20 @@
 namespace Membership.Client;
 
-/// <summary>Says whether the thread that reads a lane looks for an answer again and again, or sleeps. To wake a processor takes a virtual machine as long as a daemon works for a lock.</summary>
-/// <remarks>It looks only where a program has just asked on that very thread, and its last such answer came in time. So a program that asks seldom, or whose cluster is slow, costs no processor time. For that thread only.</remarks>
-/// <param name="longest">For so long it may look; zero: never.</param>
+/// <summary>Decides whether the fast-path reader spins or sleeps while it waits for a response. On a virtual machine, waking a CPU takes as long as the daemon needs to grant a lock.</summary>
+/// <remarks>The reader spins only if a request was just sent from its own thread and the previous such response arrived within the limit, so infrequent requests and slow clusters cost no CPU time. Used only by the reader thread.</remarks>
+/// <param name="longest">The maximum time to spin. Zero disables spinning.</param>
 internal sealed class AnswerPoll(TimeSpan longest)
 {
     private bool _hasAsked;
     private bool _wasInTime;
 
-    /// <summary>A wait begins.</summary>
+    /// <summary>Starts a wait, noting whether this thread has just sent a request.</summary>
     public void Begin(bool hasAsked) => _hasAsked = hasAsked;
 
-    /// <summary>It looks once more. False: it sleeps until something comes.</summary>
+    /// <summary>Returns true to keep spinning, or false to block until data arrives.</summary>
     public bool GoesOn(TimeSpan waited) => _hasAsked && _wasInTime && waited < longest;
 
-    /// <summary>Something has come.</summary>
+    /// <summary>Ends a wait and records whether the response arrived within the spin limit.</summary>
     public void End(TimeSpan waited)
     {
         if (_hasAsked) _wasInTime = waited < longest;

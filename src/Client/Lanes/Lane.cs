@@ -8,40 +8,40 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Client;
 
-/// <summary>Where a daemon of this machine gives its sessions a faster way than HTTP/2 (SessionOpened.lane in group.proto).</summary>
-/// <param name="Path">The socket.</param>
-/// <param name="TrustedUsers">Who may be the daemon, beside root and the own user.</param>
+/// <summary>The address of a local daemon's fast-path socket, which bypasses HTTP/2 (SessionOpened.lane in group.proto).</summary>
+/// <param name="Path">The socket path.</param>
+/// <param name="TrustedUsers">The user ids that the daemon may run as, in addition to root and the current user.</param>
 internal sealed record LaneAddress(string Path, IReadOnlyCollection<uint> TrustedUsers)
 {
-    /// <summary>Null: the daemon is of another machine, or one of several.</summary>
+    /// <summary>Returns the fast-path address for an endpoint, or null if the endpoint is remote or lists several daemons.</summary>
     public static LaneAddress? Of(Endpoint endpoint, MembershipClientOptions options) =>
         endpoint is Endpoint.UnixSocket unix ? new LaneAddress($"{unix.Path}.lane", options.TrustedServerUsers) : null;
 }
 
-/// <summary>That way: requests and responses with four bytes of length before each. One task writes, and a thread of its own reads.</summary>
-/// <remarks>.NET's own waiting would be woken for each arrival beside that thread, so nothing here awaits the socket.</remarks>
+/// <summary>A connection to the local fast-path socket. Each request and response has a four-byte length prefix. One task writes, and a dedicated thread reads.</summary>
+/// <remarks>The socket is never awaited, because .NET's socket engine would then wake on each arrival in addition to the reader thread.</remarks>
 internal sealed class Lane : IDisposable
 {
     private const int LengthBytes = 4;
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>A few responses of a busy session, so that one at the end seldom has to be moved to the beginning.</summary>
+    /// <summary>The usual limit of the read buffer. It holds several responses of a busy session, so that a partial response rarely has to be moved.</summary>
     private const int ReadBytesMax = 256 * 1024;
 
-    private const int SendBytes = 1 << 20;   // asked for; most systems give less
+    private const int SendBytes = 1 << 20;   // The requested send buffer size. Most systems grant less.
 
-    /// <summary>A socket accepts time limits of up to 35 minutes.</summary>
+    /// <summary>The maximum handshake timeout. A socket accepts timeouts of up to 35 minutes.</summary>
     private static readonly TimeSpan GreetingMax = TimeSpan.FromMinutes(30);
 
     private readonly Socket _socket;
     private byte[] _in = new byte[4096];
     private int _start;
     private int _end;
-    private int _lastLength;   // of a response, with what stands before it
+    private int _lastLength;   // The length of the last response, including its prefix.
     private byte[] _out = new byte[4096];
     private int _outLength;
     private ReadOnlyMemory<byte> _unsent;
-    private int _writer;   // the thread that wrote last, since the reading one last waited
+    private int _writer;   // The id of the thread that wrote last since the reader last waited.
 
     private Lane(Socket socket)
     {
@@ -50,14 +50,14 @@ internal sealed class Lane : IDisposable
         _socket.SendBufferSize = SendBytes;
     }
 
-    /// <summary>Null: the thread that reads always sleeps until something comes.</summary>
+    /// <summary>The spin policy for the reader thread, or null to always block until data arrives.</summary>
     public AnswerPoll? Poll { get; set; }
 
-    /// <summary>Takes the lane that the daemon has offered; null: it cannot be reached from here.</summary>
-    /// <param name="place">Of the daemon.</param>
-    /// <param name="ticket">What it said to show there.</param>
-    /// <param name="patience">How long it may take to answer.</param>
-    /// <param name="cancellationToken">Stops the connecting.</param>
+    /// <summary>Connects to the fast-path socket that the daemon offered. Returns null if it is not reachable from this process.</summary>
+    /// <param name="place">The daemon's fast-path address.</param>
+    /// <param name="ticket">The ticket that the daemon issued for this session.</param>
+    /// <param name="patience">The timeout for the daemon's handshake response.</param>
+    /// <param name="cancellationToken">Cancels the connection attempt.</param>
     public static async Task<Lane?> TakeAsync(LaneAddress place, ByteString ticket, TimeSpan patience, CancellationToken cancellationToken)
     {
         Socket socket;
@@ -67,16 +67,16 @@ internal sealed class Lane : IDisposable
         }
         catch (RpcException)
         {
-            return null;   // a container, say, that was given the daemon's socket alone
+            return null;   // For example, a container in which only the daemon's main socket is mounted.
         }
         return await Task.Run(() => Greet(socket, ticket.Span, patience), CancellationToken.None).ConfigureAwait(false);
     }
 
-    /// <summary>Writes a request; one that others follow may wait for them.</summary>
+    /// <summary>Writes a request. If more requests follow, it may be buffered and sent with them.</summary>
     public ValueTask WriteAsync(IMessage request, bool othersFollow) =>
         TryWrite(request, othersFollow) ? ValueTask.CompletedTask : new ValueTask(Task.Run(SendRest));
 
-    /// <summary>Writes a request without blocking. False: the socket is full, and <see cref="SendRest"/> must be called next.</summary>
+    /// <summary>Writes a request without blocking. Returns false if the socket is full, in which case <see cref="SendRest"/> must be called next.</summary>
     public bool TryWrite(IMessage request, bool othersFollow)
     {
         int size = request.CalculateSize();
@@ -91,7 +91,7 @@ internal sealed class Lane : IDisposable
         return _unsent.IsEmpty;
     }
 
-    /// <summary>Blocks until the daemon has taken what <see cref="TryWrite"/> left.</summary>
+    /// <summary>Blocks until the bytes that <see cref="TryWrite"/> could not send have been sent.</summary>
     public void SendRest()
     {
         try
@@ -104,14 +104,14 @@ internal sealed class Lane : IDisposable
         }
         catch (SocketException closed)
         {
-            throw new IOException("The lane to the daemon is closed.", closed);
+            throw new IOException("The fast-path socket to the daemon is closed.", closed);
         }
     }
 
-    /// <summary>Says that no request follows: one without any bytes.</summary>
+    /// <summary>Signals the end of the requests by writing an empty one.</summary>
     public ValueTask CompleteAsync() => WriteAsync(new Empty(), othersFollow: false);
 
-    /// <summary>Waits for the next response, which is valid until the next call. False: the lane is over, and the session's call says why. One thread at a time.</summary>
+    /// <summary>Blocks for the next response, which is valid until the next call. Returns false if the socket is closed; the session's gRPC call then reports why. Not thread-safe.</summary>
     public bool TryRead(out ReadOnlySpan<byte> response)
     {
         response = default;
@@ -136,11 +136,11 @@ internal sealed class Lane : IDisposable
     {
         try
         {
-            _socket.Shutdown(SocketShutdown.Both);   // ends the waiting of the thread that reads
+            _socket.Shutdown(SocketShutdown.Both);   // Unblocks the reader thread.
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
         {
-            // The daemon was faster.
+            // The daemon closed the socket first.
         }
         _socket.Dispose();
     }
@@ -155,13 +155,13 @@ internal sealed class Lane : IDisposable
         }
         catch (SocketException)
         {
-            // The daemon does not want it any more.
+            // The daemon no longer accepts the connection.
         }
         socket.Dispose();
         return null;
     }
 
-    // Receives until so many bytes are there in one piece.
+    // Receives until the buffer holds the given number of contiguous bytes.
     private bool TryHave(int bytes)
     {
         if (_start == _end || _in.Length - _start < bytes) MoveToBeginning();
@@ -176,7 +176,7 @@ internal sealed class Lane : IDisposable
         return true;
     }
 
-    // The buffer grows with the responses; one that was made for very large ones goes when they end.
+    // Moves unread bytes to the start of the buffer. The buffer grows with the responses, and shrinks again after very large ones.
     private void MoveToBeginning()
     {
         int wanted = _lastLength > ReadBytesMax ? Math.Max(_in.Length, ReadBytesMax) : Math.Min(ReadBytesMax, Math.Max(_in.Length, 4 * _lastLength));
@@ -187,7 +187,7 @@ internal sealed class Lane : IDisposable
 
     private int Receive(Span<byte> into)
     {
-        long began = Stopwatch.GetTimestamp();   // what is spent here is real time, whatever clock the program has given
+        long began = Stopwatch.GetTimestamp();   // Spinning costs real time, so do not use the configured TimeProvider.
         Poll?.Begin(Interlocked.Exchange(ref _writer, 0) == Environment.CurrentManagedThreadId);
         while (true)
         {
@@ -207,7 +207,7 @@ internal sealed class Lane : IDisposable
         {
             int count = _socket.Send(bytes[sent..], SocketFlags.None, out var error);
             if (error == SocketError.WouldBlock) return sent;
-            if (error != SocketError.Success) throw new IOException($"The lane to the daemon is over: {error}.");
+            if (error != SocketError.Success) throw new IOException($"The fast-path socket to the daemon failed: {error}.");
             sent += count;
         }
         return sent;

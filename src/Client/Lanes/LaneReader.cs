@@ -1,28 +1,28 @@
 namespace Membership.Client;
 
-/// <summary>A part of a program that waits for something, and has it now.</summary>
+/// <summary>An application continuation whose awaited result has arrived.</summary>
 internal interface IWaitingProgram
 {
-    /// <summary>It goes on on this thread, or on the pool.</summary>
+    /// <summary>Resumes the continuation inline on the calling thread, or on the thread pool.</summary>
     void GoOn(bool isHere);
 }
 
-/// <summary>What a response has come to.</summary>
-/// <param name="End">Not null: it was the last one, and why.</param>
-/// <param name="First">Goes on now.</param>
-/// <param name="Second">Goes on after that, or beside it where the first one keeps the thread.</param>
+/// <summary>The result of dispatching one response.</summary>
+/// <param name="End">The error if the response ended the session, otherwise null.</param>
+/// <param name="First">The continuation to resume first.</param>
+/// <param name="Second">The continuation to resume next. It runs concurrently if the first one blocks the thread.</param>
 internal readonly record struct Taken(MembershipException? End, IWaitingProgram? First, IWaitingProgram? Second = null);
 
-/// <summary>Reads a lane on a thread of its own and lets the programs that wait for little go on there: a lone message then changes threads once less.</summary>
-/// <remarks>A program that keeps that thread for longer than <see cref="PatienceMax"/> does not stop its own reading: another thread takes over, and this lane's programs go on on the pool for a second, then for two, and so on.</remarks>
+/// <summary>Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch per message.</summary>
+/// <remarks>If application code blocks the thread for longer than <see cref="PatienceMax"/>, a new thread takes over reading. Continuations then run on the thread pool for a period that starts at one second and doubles each time.</remarks>
 internal sealed class LaneReader : IDisposable
 {
-    /// <summary>Of a response: one or two small messages, or as many receipts. After more, programs have something to catch up with, and do so beside the reading.</summary>
+    /// <summary>The largest response that is resumed inline: one or two small messages or receipts. After a larger one, the application runs in parallel with reading.</summary>
     private const int LittleBytes = 512;
 
     private const long Nobody = 0;
 
-    /// <summary>A program may keep the reading thread for so long.</summary>
+    /// <summary>The maximum time for which application code may occupy the reader thread.</summary>
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMilliseconds(10);
 
     private static readonly TimeSpan OnPoolMin = TimeSpan.FromSeconds(1);
@@ -33,24 +33,24 @@ internal sealed class LaneReader : IDisposable
     private readonly Func<ReadOnlySpan<byte>, Taken> _take;
     private readonly TimeProvider _time;
     private readonly ITimer _watch;
-    private long _since;       // a program has had the thread since then
-    private long _keptAt;      // this and the next: of the watch, before it starts another thread, which looks at them
+    private long _since;       // The timestamp since which application code has occupied the reader thread.
+    private long _keptAt;      // This field and the next are written by the monitor timer before it starts the thread that reads them.
     private TimeSpan _onPool;
     private int _wakes;
-    private int _wakesSeen;   // at the last look of the watch
+    private int _wakesSeen;   // The value of the counter above at the monitor's last check.
     private int _isWatched;
-    private IWaitingProgram? _next;   // after the first, who may keep the thread
+    private IWaitingProgram? _next;   // The second continuation, pending while the first may block the thread.
 
-    /// <param name="lane">Read by nobody else.</param>
-    /// <param name="take">Takes a response, and keeps none of its bytes.</param>
-    /// <param name="time">Measures how long programs take.</param>
+    /// <param name="lane">The socket to read. No one else may read it.</param>
+    /// <param name="take">Dispatches a response. It must not retain the bytes.</param>
+    /// <param name="time">The clock that measures how long application code runs.</param>
     public LaneReader(Lane lane, Func<ReadOnlySpan<byte>, Taken> take, TimeProvider time)
     {
         (_lane, _take, _time) = (lane, take, time);
         _watch = time.CreateTimer(static reader => ((LaneReader)reader!).Look(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Reads until the lane is over (null) or a response was the last one.</summary>
+    /// <summary>Reads until a response ends the session and returns the error, or until the socket closes and returns null.</summary>
     public Task<MembershipException?> RunAsync()
     {
         Start();
@@ -67,7 +67,7 @@ internal sealed class LaneReader : IDisposable
         }
         catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
         {
-            _ended.TrySetException(refused);   // the process is at its thread limit, and nobody reads the lane any more
+            _ended.TrySetException(refused);   // The process is at its thread limit, so the socket can no longer be read.
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class LaneReader : IDisposable
         try
         {
             MembershipException? end = null;
-            Interlocked.Exchange(ref _next, null)?.GoOn(isHere: false);   // a program has kept the thread before this one
+            Interlocked.Exchange(ref _next, null)?.GoOn(isHere: false);   // Resume a continuation left behind by the previous, blocked reader thread.
             while (end is null && _lane.TryRead(out var response))
             {
                 (end, var first, var second) = _take(response);
@@ -96,13 +96,13 @@ internal sealed class LaneReader : IDisposable
         }
     }
 
-    // False: another thread reads by now.
+    // Resumes the continuations inline. Returns false if another thread has taken over reading in the meantime.
     private bool GoOnHere(IWaitingProgram? first, IWaitingProgram? second)
     {
         Volatile.Write(ref _next, second);
         long now = Math.Max(1, _time.GetTimestamp());
         _wakes++;
-        Interlocked.Exchange(ref _since, now);   // before the look at the watch, which looks here after it has ended
+        Interlocked.Exchange(ref _since, now);   // Set this before checking the monitor, which rechecks it after stopping, so that a blocked thread is never missed.
         if (Volatile.Read(ref _isWatched) == 0) Watch();
         first?.GoOn(isHere: true);
         Interlocked.Exchange(ref _next, null)?.GoOn(isHere: true);

@@ -2,94 +2,94 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>What a program asks for.</summary>
+/// <summary>The parameters of a lock request.</summary>
 internal sealed record LockWish(string Name, LockMode Mode)
 {
-    /// <summary>Refused where somebody else uses it, or wants it too.</summary>
+    /// <summary>Whether to reject the request instead of waiting if another client is using the lock or also wants it.</summary>
     public bool NoWait { get; init; }
 
-    /// <summary>So many may be exclusive at a time.</summary>
+    /// <summary>The number of clients that may hold the lock exclusively at once (the semaphore size).</summary>
     public int Slots { get; init; } = 1;
 
-    /// <summary>Request of a lock whose work needs this one too; 0: none.</summary>
+    /// <summary>For deadlock detection: the request number of the first lock of the same unit of work, or 0 if there is none.</summary>
     public ulong FirstOfWork { get; init; }
 
-    /// <summary>A candidacy in a leader election: waiting for it blocks no other work of the program.</summary>
+    /// <summary>Whether the request is a candidacy in a leader election. Waiting for it blocks no other work of the client.</summary>
     public bool IsElection { get; init; }
 
-    /// <summary>The request as the daemon gets it.</summary>
+    /// <summary>Converts the parameters to the protocol message for the daemon.</summary>
     public LockAcquire ToRequest(ulong number, bool keeps) =>
         new() { Request = number, Name = Name, Mode = Mode, NoWait = NoWait, Keeps = keeps, Slots = (uint)Slots, Besides = FirstOfWork };
 }
 
-/// <summary>What became of a question for locks. Neither: the session is over, and another one has to ask again.</summary>
+/// <summary>The result of an acquire request. If both values are null, the session ended and the request must be repeated on a new one.</summary>
 internal readonly record struct LockOutcome(IReadOnlyList<HeldLock>? Held, LockRefused? Refused);
 
-/// <summary>One lock that was asked for.</summary>
+/// <summary>The client-side state of one requested lock.</summary>
 internal sealed class AskedLock(LockWish wish) : IWaitingProgram
 {
     private readonly TaskCompletionSource<(bool IsGranted, LockRefused? Refused)> _answer = new();
-    private uint _takings;      // that the grant has room for
+    private uint _takings;      // The number of acquisitions that the grant allows.
     private uint _taken;
 
     public LockWish Wish { get; } = wish;
 
-    /// <summary>Of the grant; null: there was none yet.</summary>
+    /// <summary>The grant's fencing token, or null if the lock has not been granted yet.</summary>
     public ulong? Token { get; private set; }
 
-    /// <summary>When this program heard of the grant, as a time stamp.</summary>
+    /// <summary>The timestamp at which this client received the grant.</summary>
     public long GrantedAt { get; private set; }
 
     public ReadOnlyMemory<byte> Value { get; set; }
 
     public bool IsInDoubt { get; set; }
 
-    /// <summary>This program wrote <see cref="Value"/>.</summary>
+    /// <summary>Whether this client wrote <see cref="Value"/>.</summary>
     public bool IsWritten { get; set; }
 
-    /// <summary>The daemon had no room for <see cref="Value"/>, and has to be told again.</summary>
+    /// <summary>Whether the daemon had no capacity for the write of <see cref="Value"/>, so that it must be sent again.</summary>
     public bool IsUnheard { get; set; }
 
-    /// <summary>The program has it, and there was time to act on it.</summary>
+    /// <summary>Whether the lock was granted and the lease had enough time left to use it.</summary>
     public bool IsGranted { get; set; }
 
-    /// <summary>Who works under it; null: it is kept.</summary>
+    /// <summary>The handle that is using the lock, or null if the lock is only cached.</summary>
     public HeldLock? Holder { get; private set; }
 
     public long KeptSince { get; set; }
 
-    /// <summary>Somebody else asked for it, and gets it next.</summary>
+    /// <summary>Whether another client has requested the lock and gets it next.</summary>
     public bool IsWanted { get; set; }
 
-    /// <summary>Under the same grant somebody else of this program may work next: with a higher token, or as one of those who keep each other from nothing.</summary>
+    /// <summary>Whether the grant allows another local acquisition, either with a higher token or in a shared mode.</summary>
     public bool HasAnotherTaking => Wish.Mode != LockMode.Exclusive || _taken < _takings;
 
-    /// <summary>Null: it was granted. Without a reason: the session is over.</summary>
+    /// <summary>Completes when the request is granted or rejected. If it is neither granted nor has a rejection, the session ended.</summary>
     public Task<(bool IsGranted, LockRefused? Refused)> Answer => _answer.Task;
 
     public void Take(LockGranted granted, long now) => (Token, GrantedAt, _takings, Value, IsInDoubt) = (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
 
-    /// <summary>Nobody has acted on the grant, and it may be void.</summary>
+    /// <summary>Discards a grant that was never used and may no longer be valid.</summary>
     public void ForgetGrant() => Token = null;
 
-    /// <summary>Somebody begins to work under the lock.</summary>
+    /// <summary>Starts an acquisition under the current grant and returns its handle.</summary>
     public HeldLock Begin(LockSession session, ulong request)
     {
-        var token = Token!.Value + (Wish.Mode == LockMode.Exclusive ? _taken++ : 0);   // only what was granted is held
+        var token = Token!.Value + (Wish.Mode == LockMode.Exclusive ? _taken++ : 0);   // The token is set, because only a granted lock can be held.
         return Holder = new HeldLock(session, request, this, token);
     }
 
-    /// <summary>Nobody works under it any more.</summary>
+    /// <summary>Ends the current acquisition and records when the lock became idle.</summary>
     public void End(long now) => (Holder, KeptSince) = (null, now);
 
-    /// <summary>It is granted: whoever asked for it goes on.</summary>
+    /// <summary>Completes the request as granted and resumes the caller.</summary>
     public void GoOn(bool isHere)
     {
         if (isHere) _answer.TrySetResult((true, null));
         else AnswerOnPool((true, null));
     }
 
-    /// <summary>Null: its session is over.</summary>
+    /// <summary>Completes the request as rejected. A null rejection means that the session ended.</summary>
     public void Refuse(LockRefused? refused) => AnswerOnPool((false, refused));
 
     private void AnswerOnPool((bool IsGranted, LockRefused? Refused) answer) =>

@@ -2,7 +2,7 @@ using System.Collections;
 
 namespace Membership.Client;
 
-/// <summary>Several locks that this program has, in the order in which it asked for them, until it disposes this object or loses them all.</summary>
+/// <summary>A handle to several locks acquired together, in request order. They are held until the handle is disposed or all are lost.</summary>
 public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
 {
     private readonly IReadOnlyList<HeldLock> _locks;
@@ -12,21 +12,21 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
     {
         _locks = locks;
 
-        // Of all: those that are given back one by one say nothing any more.
+        // Register with every lock, because one that is released individually no longer reports a loss.
         _lost = new Lazy<CancellationToken>(CreateLost);
     }
 
     /// <inheritdoc/>
     public int Count => _locks.Count;
 
-    /// <summary>Cancelled when the locks are lost: all at once, as <see cref="HeldLock.Lost"/>.</summary>
+    /// <summary>A token that is canceled when the locks are lost, which happens to all of them at once. See <see cref="HeldLock.Lost"/>.</summary>
     public CancellationToken Lost => _lost.Value;
 
     /// <inheritdoc/>
     public HeldLock this[int index] => _locks[index];
 
-    /// <summary>The lock of this name.</summary>
-    public HeldLock this[string name] => _locks.FirstOrDefault(held => held.Name == name) ?? throw new KeyNotFoundException($"{name} is none of these locks");
+    /// <summary>Gets the lock with the given name.</summary>
+    public HeldLock this[string name] => _locks.FirstOrDefault(held => held.Name == name) ?? throw new KeyNotFoundException($"{name} is not one of these locks");
 
     /// <inheritdoc/>
     public IEnumerator<HeldLock> GetEnumerator() => _locks.GetEnumerator();
@@ -34,7 +34,7 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
     /// <inheritdoc/>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>Gives all of them back. Returns at once.</summary>
+    /// <summary>Releases all the locks and returns immediately.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (var held in _locks) await held.DisposeAsync().ConfigureAwait(false);

@@ -1,6 +1,6 @@
 namespace Membership.Client;
 
-/// <summary>Work that one program of the cluster does at a time: whoever has a lock. Nothing is configured for it. Registered with <c>AddClusterSingleton</c>.</summary>
+/// <summary>Work that runs in one process of the cluster at a time: the holder of a lock. It needs no cluster configuration. Register it with <c>AddClusterSingleton</c>.</summary>
 /// <example>
 /// <code>
 /// sealed class Mailer(Outbox outbox) : IClusterSingleton
@@ -14,11 +14,11 @@ namespace Membership.Client;
 /// </example>
 public interface IClusterSingleton
 {
-    /// <summary>Works until cancelled, and then ends soon: another program begins when the lock is free.</summary>
-    /// <remarks>Whoever returns or throws earlier gives the lock back, and wants it again after a pause.</remarks>
+    /// <summary>Does the work until canceled, and must then return promptly. Another process starts once the lock is free.</summary>
+    /// <remarks>If the method returns or throws earlier, the lock is released and requested again after a delay.</remarks>
     /// <param name="held">
-    /// The lock; its token rises with each start, in whatever program it is. Tokens exceed 2^53: see <see cref="HeldLock.FencingToken"/>.
+    /// The held lock. Its fencing token increases with each start in any process, and exceeds 2^53: see <see cref="HeldLock.FencingToken"/>.
     /// </param>
-    /// <param name="cancellationToken">Cancelled when the lock is lost, and when the program ends.</param>
+    /// <param name="cancellationToken">Canceled when the lock is lost or the host stops.</param>
     Task RunAsync(HeldLock held, CancellationToken cancellationToken);
 }

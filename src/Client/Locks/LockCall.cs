@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>One call of <c>LockService.Hold</c>: carries what its session says, asks for time, and brings the answers.</summary>
+/// <summary>One <c>LockService.Hold</c> call. Sends the session's requests, renews its lease and dispatches the responses.</summary>
 internal sealed class LockCall
 {
     private const string Operation = "Holding locks";
@@ -15,15 +15,15 @@ internal sealed class LockCall
     private readonly TimeSpan _pause;
     private readonly AsyncDuplexStreamingCall<HoldRequest, HoldResponse> _call;
     private readonly LockWriter _writer;
-    private volatile Lane? _lane;   // there; null: by the call
+    private volatile Lane? _lane;   // The fast-path socket, or null to use the gRPC call.
     private volatile bool _isDropped;
 
-    /// <param name="service">Of the daemon.</param>
-    /// <param name="session">Whose.</param>
-    /// <param name="options">Of the session.</param>
-    /// <param name="lanes">Of the daemon.</param>
-    /// <param name="moves">The session can go on at another node.</param>
-    /// <param name="pause">Before it says that it did not reach the daemon.</param>
+    /// <param name="service">The daemon's lock service.</param>
+    /// <param name="session">The session that owns this call.</param>
+    /// <param name="options">The session's options.</param>
+    /// <param name="lanes">The daemon's fast-path address, if it has one.</param>
+    /// <param name="moves">Whether the session can migrate to another node.</param>
+    /// <param name="pause">The delay before a failure to reach the daemon is reported.</param>
     public LockCall(LockService.LockServiceClient service, LockSession session, MembershipClientOptions options, LaneAddress? lanes, bool moves, TimeSpan pause)
     {
         (_session, _options, _lanes, _pause) = (session, options, lanes, pause);
@@ -33,34 +33,34 @@ internal sealed class LockCall
         Reading = ReadAsync();
     }
 
-    /// <summary>Completes when nothing is sent any more.</summary>
+    /// <summary>Completes when the writer has stopped.</summary>
     public Task Writing => _writer.Finished;
 
     /// <summary>Completes when the daemon has ended the call. Never fails.</summary>
     public Task Reading { get; }
 
-    /// <summary>By which another node knows the session; null: this daemon gave it none yet.</summary>
+    /// <summary>The session name with which another node can resume the session, or null until the daemon has assigned one.</summary>
     public string? Name { get; private set; }
 
-    /// <summary>The daemon has answered.</summary>
+    /// <summary>Whether the daemon has responded on this call.</summary>
     public bool WasConnected { get; private set; }
 
-    /// <summary>Never waits. After the end nobody hears it.</summary>
+    /// <summary>Sends a request without blocking. After the call has ended, the request is dropped.</summary>
     public void Send(HoldRequest request) => _writer.Send(request);
 
-    /// <summary>Asks for time once more, out of turn.</summary>
+    /// <summary>Sends an extra lease renewal outside the regular schedule.</summary>
     public void Ask(long now) => Send(_writer.Renewal(now));
 
-    /// <summary>Goes on here for a session of another daemon.</summary>
+    /// <summary>Resumes a session from another daemon on this call.</summary>
     public void Resume(string session) => Send(new HoldRequest { Resume = new LockResume { Session = session } });
 
-    /// <summary>There may be something to ask time for.</summary>
+    /// <summary>Wakes the writer, because a lease renewal may be needed.</summary>
     public void Wake() => _writer.Wake();
 
-    /// <summary>That was all: the daemon frees what is left.</summary>
+    /// <summary>Closes the call gracefully. The daemon then releases the remaining locks.</summary>
     public void Complete() => _writer.Complete();
 
-    /// <summary>Ends it without a word: a daemon that took it for an end in good order would free all locks at once.</summary>
+    /// <summary>Aborts the call without a final request. A graceful close would make the daemon release all locks immediately.</summary>
     public void Drop()
     {
         _isDropped = true;
@@ -69,10 +69,10 @@ internal sealed class LockCall
         _writer.Abort();
     }
 
-    /// <summary>The writer has stopped on a defect, so the lease cannot be renewed over this call.</summary>
+    /// <summary>Reports that the writer stopped on an unexpected error, so that the lease can no longer be renewed on this call.</summary>
     private void Fail(Exception defect)
     {
-        BackgroundWork.Report(defect);   // no caller may be waiting for it
+        BackgroundWork.Report(defect);   // There may be no caller waiting to receive the exception.
         _session.OnEnded(this, MembershipException.Unexpected(defect, Operation));
     }
 
@@ -109,7 +109,7 @@ internal sealed class LockCall
         _writer.Abort();
     }
 
-    /// <summary>Switches to the lane if one is offered, and reads it to its end. The call then reports why it ended.</summary>
+    /// <summary>Switches to the fast-path socket if one is offered, and reads it until it closes. The gRPC call then reports why it ended.</summary>
     private async Task OnOpenedAsync(LockOpened opened)
     {
         Name = opened.Session;
@@ -123,7 +123,7 @@ internal sealed class LockCall
 
         _session.OnOpened(this);
         if (_lane is not { } lane) return;
-        // The only processor is needed for the answer.
+        // Do not spin on a single CPU, which the daemon needs to produce the response.
         if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);
 
         // A caller that blocks the reading thread must be replaced without the thread pool, or no renewal would be read.

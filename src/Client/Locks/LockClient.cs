@@ -3,21 +3,20 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Locks of the cluster: a name is held by one program at a time, on whatever node it is, or by several readers.</summary>
+/// <summary>Acquires cluster-wide distributed locks. A named lock is held by one client at a time on any node, or shared by several readers.</summary>
 /// <remarks>
-/// A lock is lost, and <see cref="HeldLock.Lost"/> says so, when the daemon is gone, or its node is cut off from the cluster or has no quorum. Others get it after that.
-/// Locks know no thread and no nesting: who asks for a name twice waits for himself. Two programs that take the same locks one by one, each in its own order, wait for each other for ever:
-/// ask for all of them at once, or for the further ones by <see cref="HeldLock.AcquireAlsoAsync"/>. <see cref="WhyAsync"/> names such a circle.
+/// <para>A lock is lost, and <see cref="HeldLock.Lost"/> is canceled, if the daemon dies or its node is partitioned or loses quorum. Other clients can acquire the lock only after that.</para>
+/// <para>Locks are not reentrant and have no thread affinity. A second acquire of the same name blocks until the first is released. Two clients that acquire the same locks one by one in different orders deadlock. To avoid that, acquire all locks in one call, or acquire additional ones with <see cref="HeldLock.AcquireAlsoAsync"/>. <see cref="WhyAsync"/> diagnoses such a deadlock.</para>
 /// </remarks>
 /// <example>
 /// <code>
 /// await using var held = await client.Locks.AcquireAsync("orders", cancellationToken);
-/// Console.WriteLine($"mine, with token {held.FencingToken}");
+/// Console.WriteLine($"acquired with fencing token {held.FencingToken}");
 /// </code>
 /// </example>
 public sealed class LockClient : IAsyncDisposable
 {
-    /// <summary>Longest name of a lock, bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a lock name in bytes of UTF-8.</summary>
     public const int NameBytesMax = 255;
 
     private readonly LockService.LockServiceClient _service;
@@ -32,67 +31,64 @@ public sealed class LockClient : IAsyncDisposable
     internal LockClient(LockService.LockServiceClient service, LockDaemons daemons, MembershipClient client, MembershipClientOptions options, Func<Random> random) =>
         (_service, _daemons, _client, _options, _random) = (service, daemons, client, options, random);
 
-    /// <summary>Most locks that can be asked for at once.</summary>
+    /// <summary>The maximum number of locks that can be acquired in one call.</summary>
     public const int TogetherMax = 1000;
 
-    /// <summary>Waits until this program alone has a lock.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="cancellationToken">Ends the waiting; the program has the lock then neither now nor later.</param>
+    /// <summary>Acquires an exclusive lock, waiting until it is available. Dispose the returned handle to release it.</summary>
+    /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="cancellationToken">Cancels the wait. A canceled request never leaves the client holding the lock.</param>
     /// <exception cref="MembershipException">
-    /// The daemon cannot be reached for longer than the options allow, refuses, or fails repeatedly with an internal error.
+    /// The daemon is unreachable for longer than the options allow, rejects the request, or fails repeatedly with an internal error.
     /// </exception>
     public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Waits until this program alone has several locks: all of them, or none. Two programs that ask so never wait for each other in a circle, whatever the order of the names.</summary>
-    /// <param name="names">Up to <see cref="TogetherMax"/>, each once.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="MembershipException">As <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <summary>Acquires several exclusive locks, either all or none, waiting until they are available. Two such calls never deadlock, regardless of the order of the names.</summary>
+    /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
+    /// <param name="cancellationToken">Cancels the wait for the locks.</param>
+    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task<HeldLocks> AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) => new(await WaitAsync(Wishes(names, noWait: false), cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Waits until this program has a lock together with other readers, and no writer.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="MembershipException">As <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <summary>Acquires a shared (reader) lock, waiting until no writer holds it. Other readers may hold it at the same time.</summary>
+    /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="cancellationToken">Cancels the wait for the lock.</param>
+    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task<HeldLock> AcquireReaderAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.ProtectedRead)], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Waits until this program is one of so many: a semaphore for the whole cluster.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="slots">How many may have it at a time; the same in all programs.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="MembershipException">As <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <summary>Acquires one slot of a cluster-wide semaphore, waiting until one is available.</summary>
+    /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
+    /// <param name="cancellationToken">Cancels the wait for a slot.</param>
+    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task<HeldLock> AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => (await WaitAsync([Slot(name, slots)], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Takes a lock if it is free. Null: another program has it. Right after the loss of a node the answer comes when it is known, which takes as long as the node may have had the lock.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="cancellationToken">Ends the waiting for the answer.</param>
-    /// <exception cref="MembershipException">Also without quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
+    /// <summary>Acquires an exclusive lock if it is free, or returns null if another client holds it. Right after a node is lost, the call waits until that node's lease has expired.</summary>
+    /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
     public Task<HeldLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) => TryAsync(new LockWish(name, LockMode.Exclusive), cancellationToken);
 
-    /// <summary>Takes several locks if all are free. Null: another program has one of them.</summary>
-    /// <param name="names">Up to <see cref="TogetherMax"/>, each once.</param>
-    /// <param name="cancellationToken">Ends the waiting for the answer.</param>
-    /// <exception cref="MembershipException">As <see cref="TryAcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <summary>Acquires several exclusive locks if all are free, or returns null if another client holds any of them.</summary>
+    /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="MembershipException">The request failed, for example because there is no quorum, as for <see cref="TryAcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task<HeldLocks?> TryAcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) =>
         await TakeAsync(Wishes(names, noWait: true), cancellationToken).ConfigureAwait(false) is { } held ? new HeldLocks(held) : null;
 
-    /// <summary>As <see cref="TryAcquireAsync(string, CancellationToken)"/>, together with other readers. Null: a writer has it.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="cancellationToken">Ends the waiting for the answer.</param>
-    /// <exception cref="MembershipException">Also without quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
+    /// <summary>Acquires a shared (reader) lock, or returns null if a writer holds it. Otherwise behaves like <see cref="TryAcquireAsync(string, CancellationToken)"/>.</summary>
+    /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
     public Task<HeldLock?> TryAcquireReaderAsync(string name, CancellationToken cancellationToken = default) => TryAsync(new LockWish(name, LockMode.ProtectedRead), cancellationToken);
 
-    /// <summary>As <see cref="AcquireSlotAsync"/> if a slot is free. Null: others have them all.</summary>
-    /// <param name="name">1 to 255 bytes of UTF-8.</param>
-    /// <param name="slots">How many may have it at a time; the same in all programs.</param>
-    /// <param name="cancellationToken">Ends the waiting for the answer.</param>
-    /// <exception cref="MembershipException">Also without quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
+    /// <summary>Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken. See <see cref="AcquireSlotAsync"/>.</summary>
+    /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
     public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => TryAsync(Slot(name, slots), cancellationToken);
 
-    /// <summary>
-    /// Leads whenever this program is the elected one of all that call this for the same name, until <paramref name="lead"/> has done its work. When the lock is lost its work is cancelled, and this program waits to be elected again,
-    /// however that work ends then: it may return, or throw what it likes.
-    /// What the leader leaves by <see cref="HeldLock.Write"/>, for example its address, all others see by <see cref="ListAsync"/>.
-    /// </summary>
+    /// <summary>Joins the leader election for a name and runs <paramref name="lead"/> whenever this client is the leader, until that work completes.</summary>
+    /// <remarks>If the lock is lost, the work is canceled and the client waits to be elected again, whether the work then returns or throws. The leader can publish a value such as its address with <see cref="HeldLock.Write"/>, and other clients can read it with <see cref="ListAsync"/>.</remarks>
     /// <example>
     /// <code>
     /// await client.Locks.ElectAsync("scheduler", async (held, token) =&gt;
@@ -102,10 +98,10 @@ public sealed class LockClient : IAsyncDisposable
     /// }, stoppingToken);
     /// </code>
     /// </example>
-    /// <param name="name">Of the lock.</param>
+    /// <param name="name">The name of the lock that decides the election.</param>
     /// <param name="lead">The leader's work.</param>
-    /// <param name="cancellationToken">Ends the work, or the waiting.</param>
-    /// <exception cref="MembershipException">As <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <param name="cancellationToken">Cancels the leader's work or the wait to be elected.</param>
+    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task ElectAsync(string name, Func<HeldLock, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
@@ -123,7 +119,7 @@ public sealed class LockClient : IAsyncDisposable
                 }
                 catch (Exception) when (held.IsLost && !cancellationToken.IsCancellationRequested)
                 {
-                    // It was cancelled, and says so in its own way. Another one leads by now, or will.
+                    // The work was canceled, and may report that with any exception type. Another client is or will be the leader.
                 }
             }
 
@@ -133,9 +129,9 @@ public sealed class LockClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Who has or wants which lock, as the daemon knows it now; ascending by name.</summary>
-    /// <param name="name">Only this one; null: all.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <summary>Lists the holders and waiters of each lock as currently known to the daemon, sorted by name.</summary>
+    /// <param name="name">The name of the only lock to list, or null to list all.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
     public async Task<ListLocksResponse> ListAsync(string? name = null, CancellationToken cancellationToken = default)
     {
         var all = new ListLocksResponse();
@@ -153,8 +149,7 @@ public sealed class LockClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Why a lock does not come, in one sentence: who has it, and whether that program waits for a lock of this one. For a log, when a wait has taken too long:
-    /// two programs that take the same locks one by one, each in its own order, wait for each other for ever.
+    /// Returns a short explanation of why a lock is not available: who holds it, and whether that client is waiting for one of this client's locks (a deadlock). Log it after an acquire times out. A deadlock arises when two clients acquire the same locks one by one in different orders.
     /// </summary>
     /// <example>
     /// <code>
@@ -169,9 +164,9 @@ public sealed class LockClient : IAsyncDisposable
     /// }
     /// </code>
     /// </example>
-    /// <param name="name">Of the lock.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="MembershipException">As <see cref="ListAsync"/>, whose role it needs.</exception>
+    /// <param name="name">The name of the lock.</param>
+    /// <param name="cancellationToken">Cancels the wait for the response.</param>
+    /// <exception cref="MembershipException">The locks could not be listed. This method needs the same role as <see cref="ListAsync"/>.</exception>
     public async Task<string> WhyAsync(string name, CancellationToken cancellationToken = default)
     {
         CheckName(name);
@@ -181,7 +176,7 @@ public sealed class LockClient : IAsyncDisposable
         return LockWaits.Explain(name, all, session?.FindIn(all.Locks), session?.Elections() ?? []);
     }
 
-    /// <summary>Gives all locks back; there are no more. Disposing the <see cref="MembershipClient"/> does it.</summary>
+    /// <summary>Releases all locks and prevents further acquires. Disposing the <see cref="MembershipClient"/> calls this method.</summary>
     public async ValueTask DisposeAsync()
     {
         LockSession? last;
@@ -190,18 +185,18 @@ public sealed class LockClient : IAsyncDisposable
         _daemons.Dispose();
     }
 
-    /// <summary>Waits until this program is elected. Deadlock reports ignore this wait.</summary>
+    /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
         (await WaitAsync([new LockWish(name, LockMode.Exclusive) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Takes all locks from a program; for <c>mbr</c>.</summary>
+    /// <summary>Revokes all locks of a client. Used by <c>mbr</c>.</summary>
     internal Task RevokeAsync(uint node, uint session, CancellationToken cancellationToken) =>
         _client.CallAsync("Taking locks away", call => _service.RevokeLocksAsync(new RevokeLocksRequest { Node = node, Session = session }, call), cancellationToken);
 
     internal static void CheckName(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax) throw new ArgumentException($"the name of a lock has at most {NameBytesMax} bytes of UTF-8", nameof(name));
+        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax) throw new ArgumentException($"a lock name must be at most {NameBytesMax} bytes of UTF-8", nameof(name));
     }
 
     internal static MembershipException Failure(string names, LockRefused refused) =>
@@ -217,13 +212,13 @@ public sealed class LockClient : IAsyncDisposable
     private static LockWish[] Wishes(IReadOnlyCollection<string> names, bool noWait)
     {
         ArgumentNullException.ThrowIfNull(names);
-        if (names.Count is 0 or > TogetherMax || names.Distinct(StringComparer.Ordinal).Count() < names.Count) throw new ArgumentException($"1 to {TogetherMax} names, each once, can be locked together", nameof(names));
+        if (names.Count is 0 or > TogetherMax || names.Distinct(StringComparer.Ordinal).Count() < names.Count) throw new ArgumentException($"1 to {TogetherMax} distinct names can be locked together", nameof(names));
         return [.. names.Select(name => new LockWish(name, LockMode.Exclusive) { NoWait = noWait })];
     }
 
     private async Task<HeldLock?> TryAsync(LockWish wish, CancellationToken cancellationToken) => (await TakeAsync([wish with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
 
-    private Task<IReadOnlyList<HeldLock>> WaitAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken) => TakeAsync(wishes, cancellationToken)!;   // only who does not wait gets nothing
+    private Task<IReadOnlyList<HeldLock>> WaitAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken) => TakeAsync(wishes, cancellationToken)!;   // Only a no-wait request returns null.
 
     private async Task<IReadOnlyList<HeldLock>?> TakeAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
     {
@@ -231,7 +226,7 @@ public sealed class LockClient : IAsyncDisposable
         cancellationToken.ThrowIfCancellationRequested();
         var started = _options.TimeProvider.GetTimestamp();
         Reconnect? reconnect = null;
-        var unreached = 0;   // daemons in a row
+        var unreached = 0;   // Consecutive daemons that could not be reached.
         while (true)
         {
             var session = Session();
@@ -240,14 +235,14 @@ public sealed class LockClient : IAsyncDisposable
             if (outcome.Refused is { } refused)
             {
                 if (refused.Reason == LockRefusal.Busy && wishes[0].NoWait) return null;
-                if (refused.Reason == LockRefusal.Deadlock && wishes.Count > 1) continue;   // the loss of a node has parted the question: all of it anew
+                if (refused.Reason == LockRefusal.Deadlock && wishes.Count > 1) continue;   // The loss of a node split the batch. Request all locks again.
                 throw Failure(Names(wishes), refused);
             }
 
-            if (session.Failure is not { } failure || failure.Word == ServerWords.LocksLost) continue;   // the next session asks anew
+            if (session.Failure is not { } failure || failure.Word == ServerWords.LocksLost) continue;   // Repeat the request on a new session.
             _daemons.Leave(session.Daemon);
             if (session.HasGivenUp) throw failure;
-            if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // the first that answers will do
+            if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // Try the next daemon without a delay.
             unreached = 0;
             reconnect ??= new Reconnect(_options, _random());
             if (session.WasConnected) reconnect.OnConnected();
@@ -268,7 +263,7 @@ public sealed class LockClient : IAsyncDisposable
         }
         catch (OperationCanceledException slow) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {Names(wishes)}: no answer came within {_options.CallTimeout.TotalMilliseconds} ms. ListAsync says what holds locks up.", slow);
+            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {Names(wishes)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.", slow);
         }
     }
 

@@ -3,40 +3,40 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The daemons at which a program can have its locks, and the one where it has them now.</summary>
+/// <summary>The daemons that can host a client's lock session, and the one currently selected.</summary>
 internal sealed class LockDaemons : IDisposable
 {
     private readonly IReadOnlyList<Lazy<GrpcChannel>> _channels;
     private readonly LockService.LockServiceClient? _only;
     private int _current;
 
-    /// <summary>One, over the way that all other calls take.</summary>
-    /// <param name="only">The daemon.</param>
-    /// <param name="lanes">Its faster way for programs on its machine; null: it has none.</param>
+    /// <summary>Uses a single daemon, over the same channel as all other calls.</summary>
+    /// <param name="only">The daemon's lock service.</param>
+    /// <param name="lanes">The daemon's fast-path address, or null if it has none.</param>
     public LockDaemons(LockService.LockServiceClient only, LaneAddress? lanes) => (_only, _channels, Lanes) = (only, [], lanes);
 
-    /// <summary>Several, each with a connection of its own: locks leave one while it still answers.</summary>
+    /// <summary>Uses several daemons with one connection each, so that a session can migrate from a daemon that is still responding.</summary>
     public LockDaemons(IEnumerable<Endpoint> endpoints, MembershipClientOptions options) => _channels = [.. endpoints.Select(endpoint => new Lazy<GrpcChannel>(() => endpoint.Open(options)))];
 
-    /// <summary>Where sessions go on when they were offered a lane; null: nowhere.</summary>
+    /// <summary>The address that sessions use when the daemon offers the fast path, or null if there is none.</summary>
     public LaneAddress? Lanes { get; }
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of daemons.</summary>
     public int Count => _only is null ? _channels.Count : 1;
 
-    /// <summary>Where the next session begins.</summary>
+    /// <summary>The daemon on which the next session opens.</summary>
     public LockService.LockServiceClient Current => _only ?? At(_current);
 
-    /// <summary>Which one that is.</summary>
+    /// <summary>The index of the currently selected daemon.</summary>
     public int CurrentIndex => _current;
 
-    /// <summary>The next session does not begin at this one. Said by each who has failed there: together they go one further.</summary>
+    /// <summary>Advances past a daemon that failed. Concurrent calls for the same daemon advance by only one.</summary>
     public void Leave(int daemon) => Interlocked.CompareExchange(ref _current, (daemon + 1) % Math.Max(_channels.Count, 1), daemon);
 
-    /// <summary>From here on it is the next one.</summary>
+    /// <summary>Selects the next daemon.</summary>
     public void Next() => _current = (_current + 1) % Math.Max(_channels.Count, 1);
 
-    /// <summary>Connects to the next one and makes a first call, which takes longer than all later ones: there is little time when the session has to go there.</summary>
+    /// <summary>Connects to the next daemon and makes the slow first call in advance, because a migration has little time.</summary>
     public async Task PrepareNextAsync()
     {
         if (Count == 1) return;
@@ -46,12 +46,12 @@ internal sealed class LockDaemons : IDisposable
             await call.RequestStream.CompleteAsync().ConfigureAwait(false);
             while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
-                // It has nothing to say to a session without locks.
+                // The daemon sends nothing relevant to a session without locks.
             }
         }
         catch (Exception unreachable) when (CallEnd.IsSeenIn(unreachable))
         {
-            // So it will be when it is needed, or not.
+            // The warm-up is best effort. The daemon may be reachable when it is needed.
         }
     }
 

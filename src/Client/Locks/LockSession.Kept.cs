@@ -1,12 +1,12 @@
 namespace Membership.Client;
 
-/// <content>Locks that were given back and are kept, until somebody else wants them or they are old.</content>
+/// <content>Lock caching: a released lock stays with the client until another client requests it or it has been idle for too long.</content>
 internal sealed partial class LockSession
 {
-    /// <summary>A semaphore has no use for it: whoever wants a slot could not tell whom to ask. Further locks of the same work rarely come back alone.</summary>
+    /// <summary>Returns whether a lock may be cached. A semaphore slot is not, because a waiter could not know which holder to ask. Additional locks of a unit of work are not, because they are rarely reacquired alone.</summary>
     private bool Keeps(LockWish wish) => _options.KeepsLocks && wish is { Slots: 1, FirstOfWork: 0 };
 
-    /// <summary>Work that waits for a further lock has use for those it has: others would wait for it, and not for a word of this program.</summary>
+    /// <summary>Reports a cacheable lock as in use before its holder waits for another lock, so that the daemon knows that others wait for the work and not just for a release from the cache.</summary>
     private void Use(ulong firstOfWork)
     {
         if (!_locks.TryGetValue(firstOfWork, out var first) || first.IsWanted || !Keeps(first.Wish)) return;
@@ -17,12 +17,12 @@ internal sealed partial class LockSession
     private HeldLock? TakeKept(LockWish wish) =>
         Left <= TimeSpan.Zero || !Keeps(wish) || !_kept.Remove((wish.Name, wish.Mode), out var request) ? null : _locks[request].Begin(this, request);
 
-    /// <summary>Somebody else wants a lock: what is only kept is his.</summary>
+    /// <summary>Responds when another client wants a lock: releases it if it is only cached, otherwise reports that it is in use.</summary>
     private void Answer(ulong request)
     {
         lock (_gate)
         {
-            if (!_locks.TryGetValue(request, out var entry)) return;   // it is on its way back
+            if (!_locks.TryGetValue(request, out var entry)) return;   // The release is already in flight.
             entry.IsWanted = true;
             if (_kept.TryGetValue((entry.Wish.Name, entry.Wish.Mode), out var kept) && kept == request) GiveBack(request);
             else SendUse(request);

@@ -3,22 +3,22 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <content>The way of a session from one daemon to the next.</content>
+/// <content>Migration of a lock session from one daemon to another.</content>
 internal sealed partial class LockSession
 {
     private readonly InternalErrorSeries _internalErrors;
-    private LockCall? _former;               // being left; ended when the next daemon has all locks
-    private long _leftAt;                    // a time stamp: the last question to it
-    private HashSet<ulong>? _foundThere;     // while it is: what the next daemon said that the session has
-    private int _moves;                      // since a daemon last had the session
-    private int _othersLeft;                 // daemons that were not tried yet
-    private LockCall? _next;                 // to another daemon, which has not answered yet: while the session's own stops, it answers still
-    private Task? _preparing;                // the next daemon
+    private LockCall? _former;               // The call being left. It is closed when the new daemon has all the locks.
+    private long _leftAt;                    // The timestamp of the last renewal sent to the previous daemon.
+    private HashSet<ulong>? _foundThere;     // During a migration: the locks that the new daemon reports as held.
+    private int _moves;                      // Migration attempts since a daemon last hosted the session.
+    private int _othersLeft;                 // The number of daemons not yet tried.
+    private LockCall? _next;                 // A call to another daemon that has not responded yet. The stopping daemon keeps serving the session until it does.
+    private Task? _preparing;                // The warm-up of the next daemon.
 
-    /// <summary>The session has ended because one daemon after another failed with an internal error.</summary>
+    /// <summary>Whether the session ended because successive daemons failed with internal errors.</summary>
     public bool HasGivenUp => _internalErrors.IsExhausted;
 
-    /// <summary>A call to another daemon is answered: if it is the one that the session waits for, it goes there.</summary>
+    /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
     public void OnOpened(LockCall call)
     {
         lock (_gate)
@@ -27,7 +27,7 @@ internal sealed partial class LockSession
         }
     }
 
-    /// <summary>This daemon stops, and has time for the session until then: it leaves when another one has answered.</summary>
+    /// <summary>Prepares a migration when the current daemon announces its shutdown. That daemon keeps serving the session until another has responded.</summary>
     private void PrepareToMove()
     {
         lock (_gate)
@@ -39,10 +39,10 @@ internal sealed partial class LockSession
     private void OpenNext(int others)
     {
         _daemons.Next();
-        (_next, _othersLeft) = (others > 0 ? Open() : null, others - 1);   // after all others comes its own
+        (_next, _othersLeft) = (others > 0 ? Open() : null, others - 1);   // Stop after all other daemons; the next would be the current one.
     }
 
-    /// <summary>Leaves this daemon for good, and goes on at the next one. False: there is none, or no time.</summary>
+    /// <summary>Abandons the current daemon and resumes the session on the next. Returns false if there is no other daemon or no time left.</summary>
     private bool TryMove()
     {
         lock (_gate)
@@ -50,9 +50,9 @@ internal sealed partial class LockSession
             if (!MayMove(out var name)) return false;
             if (_next is null) _daemons.Next();
             var next = _next ?? Open();
-            if (_former is null) _call.Ask(_leftAt = _time.GetTimestamp());   // all the way there the session lives on this answer
+            if (_former is null) _call.Ask(_leftAt = _time.GetTimestamp());   // This last renewal must cover the whole migration.
             next.Resume(name);
-            foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();   // nobody acted on it yet
+            foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();   // These grants have not been used yet.
             if (_former is null) _former = _call;
             else _call.Drop();
             (_call, _next, _foundThere, _moves) = (next, null, [], _moves + 1);
@@ -60,17 +60,17 @@ internal sealed partial class LockSession
         }
     }
 
-    /// <summary>The daemon that is being left answers a question from before. The next one knows that it may, and lets nobody else have the locks before that time is over.</summary>
+    /// <summary>Accepts a lease from the previous daemon for a renewal sent before the migration. This is safe because the new daemon allows for such a lease and grants the locks to no one else before it expires.</summary>
     private void TakeFromFormer(LockTime time)
     {
         if (_isOver || (long)time.Sent > _leftAt || Left <= TimeSpan.Zero) return;
         var run = TimeSpan.FromMilliseconds(time.RunMs);
-        if (run - _time.GetElapsedTime((long)time.Sent) <= Left) return;   // it has given the session away
+        if (run - _time.GetElapsedTime((long)time.Sent) <= Left) return;   // No extension: the previous daemon has already handed the session over.
         (_asked, _run) = ((long)time.Sent, run);
         if (_granted > 0) _alarm.CancelAfter(Left > TimeSpan.Zero ? Left : TimeSpan.Zero);
     }
 
-    /// <summary>Counts an internal error. A session that holds locks would otherwise move between failing daemons for ever.</summary>
+    /// <summary>Counts an internal error and returns true at the limit. Otherwise a session that holds locks would migrate between failing daemons forever.</summary>
     private bool GivesUpOn(MembershipException failure)
     {
         lock (_gate)
@@ -87,14 +87,14 @@ internal sealed partial class LockSession
         return !_isOver && !_isClosing && _daemons.Count > 1 && name is not null && (_granted > 0 || _moves < _daemons.Count);
     }
 
-    /// <summary>Another daemon has said all that it knows of this session. It has lost what that does not know, and asks again for what it waits for.</summary>
+    /// <summary>Completes a migration after the new daemon has reported the session's locks. Repeats pending requests, or ends the session if a held lock is missing.</summary>
     private void Arrive()
     {
         lock (_gate)
         {
             if (_foundThere is not { } found) return;
 
-            // To end and to begin a call takes long on a busy machine, and the question for time waits for this lock.
+            // Abort on the thread pool: closing a call is slow on a busy host, and lease renewals wait for this lock.
             if (_former is { } left) _ = Task.Run(() => BackgroundWork.Run(left.Drop));
             (_former, _foundThere, _moves, _preparing) = (null, null, 0, BackgroundWork.Start(_daemons.PrepareNextAsync));
             if (_locks.All(entry => !entry.Value.IsGranted || found.Contains(entry.Key)))

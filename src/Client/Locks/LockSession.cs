@@ -3,15 +3,13 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>All locks of a client, and the time for which it may act on them.</summary>
+/// <summary>All locks of one client, and the single lease that covers them.</summary>
 /// <remarks>
-/// Time is asked for while there are locks or questions. What has run out once never begins again: the session is over then, with all its locks. One that nobody uses is ended by the daemon.
-/// A lock that was given back is kept until somebody else asks for it, or for a while: the next one to want it here gets it without a message, and with a higher token, as long as its grant has room for one.
-/// How a session goes from one daemon to the next: LockSession.Moves.cs.
+/// The lease is renewed while there are locks or pending requests. An expired lease is never revived: the session ends and all its locks are lost. The daemon ends an unused session. A released lock is cached until another client requests it or it has been idle for a while. The next local acquire then needs no message and gets a higher token, as long as the grant allows another acquisition. Migration between daemons is in LockSession.Migration.cs.
 /// </remarks>
 internal sealed partial class LockSession : IAsyncDisposable
 {
-    /// <summary>Locks that are kept and not used; more are given back.</summary>
+    /// <summary>The maximum number of idle cached locks. Further ones are released to the daemon.</summary>
     private const int KeptMax = 1000;
 
     private static readonly TimeSpan KeptFor = TimeSpan.FromSeconds(10);
@@ -22,12 +20,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly LockDaemons _daemons;
     private readonly Dictionary<ulong, AskedLock> _locks = [];
     private readonly Dictionary<(string Name, LockMode Mode), ulong> _kept = [];
-    private readonly List<AskedLock> _toTell = [];   // granted in this moment
+    private readonly List<AskedLock> _toTell = [];   // Newly granted requests whose callers must be resumed.
     private readonly RequestNumbers _numbers = new();
-    private readonly CancellationTokenSource _alarm;   // when the time is over
+    private readonly CancellationTokenSource _alarm;   // Fires when the lease expires.
     private LockCall _call;
-    private long _asked;        // the newest question that was answered, as a time stamp
-    private TimeSpan _run;      // from then on
+    private long _asked;        // The send timestamp of the latest renewal that got a response.
+    private TimeSpan _run;      // The lease duration, counted from that timestamp.
     private TimeSpan _askPause = AskPace.Shortest;
     private Task _lostCallbacks = Task.CompletedTask;
     private int _granted;
@@ -44,7 +42,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate) _call = Open(TimeSpan.Zero);
     }
 
-    /// <summary>Another session has to be opened for the next lock.</summary>
+    /// <summary>Whether the session has ended, so that the next acquire needs a new one.</summary>
     public bool IsOver
     {
         get
@@ -53,16 +51,16 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Where it began, see <see cref="LockDaemons.CurrentIndex"/>.</summary>
+    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemons.CurrentIndex"/>.</summary>
     public int Daemon { get; }
 
-    /// <summary>The daemon has answered.</summary>
+    /// <summary>Whether the daemon has responded on the current call.</summary>
     public bool WasConnected => _call.WasConnected;
 
-    /// <summary>Why the call ended; null: not yet, or in good order.</summary>
+    /// <summary>The error that ended the call. Null if the call is active or ended without an error.</summary>
     public MembershipException? Failure { get; private set; }
 
-    /// <summary>Asks for locks and waits until it has all. Refused one of them, or cancelled: it wants none of them any more, and gives back those that come nevertheless.</summary>
+    /// <summary>Requests locks and waits until all are granted. If one is rejected or the wait is canceled, releases all of them, including any granted later.</summary>
     public async Task<LockOutcome> AcquireAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
     {
         var wanted = new (ulong Request, AskedLock Entry)[wishes.Count];
@@ -74,7 +72,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             for (var i = 0; i < wanted.Length; i++)
             {
                 var wish = i == 0 ? wishes[0] : wishes[i] with { FirstOfWork = wanted[0].Request };
-                if (_kept.TryGetValue((wish.Name, wish.Mode), out var own)) GiveBack(own);   // else it would wait for itself
+                if (_kept.TryGetValue((wish.Name, wish.Mode), out var own)) GiveBack(own);   // Release the cached lock first, or the request would wait for itself.
                 var request = _numbers.Next(wish);
                 wanted[i] = (request, _locks[request] = new AskedLock(wish));
             }
@@ -97,7 +95,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             throw;
         }
 
-        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.Holder!), null);   // nobody else can give them back
+        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.Holder!), null);   // The holders are set, because only this caller can release them.
     }
 
     public void Release(ulong request, HeldLock held)
@@ -111,7 +109,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>False: this holder does not have the lock any more.</summary>
+    /// <summary>Writes the lock's value. Returns false if the handle no longer holds the lock.</summary>
     public bool Write(ulong request, HeldLock held, byte[] value)
     {
         lock (_gate)
@@ -133,19 +131,19 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate) return Has(request, held) ? Left : TimeSpan.Zero;
     }
 
-    /// <summary>This holder has not given the lock back, and does not have it any more.</summary>
+    /// <summary>Returns whether the handle lost its lock without having released it.</summary>
     public bool HasLost(ulong request, HeldLock held)
     {
         lock (_gate) return (_isOver || Left <= TimeSpan.Zero) && IsHolder(request, held);
     }
 
-    /// <summary>See <see cref="HeldLock.Lost"/>.</summary>
+    /// <summary>Returns the handle's loss token. See <see cref="HeldLock.Lost"/>.</summary>
     public CancellationToken LostOf(ulong request, HeldLock held)
     {
         lock (_gate)
         {
             var known = held.Loss?.Known;
-            if (!IsHolder(request, held)) return known ?? CancellationToken.None;   // it was given back
+            if (!IsHolder(request, held)) return known ?? CancellationToken.None;   // The lock was released.
             if (!_isOver) return known ?? (held.Loss ??= new LossSignals()).CreateLost();
 
             // Tokens are cancelled on several threads. A caller that has seen the loss of one lock must see that of all.
@@ -153,18 +151,18 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>See <see cref="HeldLock.TryCancelOnLoss"/>.</summary>
+    /// <summary>Registers a source to cancel when the lock is lost. See <see cref="HeldLock.TryCancelOnLoss"/>.</summary>
     public bool TryCancelOnLoss(ulong request, HeldLock held, CancellationTokenSource source)
     {
         lock (_gate)
         {
-            if (!IsHolder(request, held)) return true;   // a released lock is never lost
+            if (!IsHolder(request, held)) return true;   // A released lock is never lost.
             if (!_isOver) (held.Loss ??= new LossSignals()).Add(source);
             return !_isOver;
         }
     }
 
-    /// <summary>As which program the cluster lists this session, which only its tokens tell; null: it has none of these locks.</summary>
+    /// <summary>Finds this session's entry in the cluster's lock list by matching fencing tokens, its only identification there. Returns null if it holds none of the locks.</summary>
     public V1.LockPlace? FindIn(IEnumerable<LockStatus> locks)
     {
         lock (_gate)
@@ -174,13 +172,13 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Names for which this session leads or is a candidate in an election.</summary>
+    /// <summary>Returns the names of the elections in which this session is the leader or a candidate.</summary>
     public HashSet<string> Elections()
     {
         lock (_gate) return [.. _locks.Values.Where(static entry => entry.Wish.IsElection).Select(static entry => entry.Wish.Name)];
     }
 
-    /// <summary>Ends all work under the locks, gives them back, and returns when the daemon has heard it.</summary>
+    /// <summary>Cancels all work under the locks, releases them, and waits for the daemon to acknowledge.</summary>
     public async ValueTask DisposeAsync()
     {
         LockCall last;
@@ -189,12 +187,12 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate) (last, left, isInUse, _isClosing) = (_call, Left, _locks.Values.Any(static entry => entry.Holder is not null), true);
         if (left > Delays.AsPause(_options.CallTimeout)) left = Delays.AsPause(_options.CallTimeout);
 
-        // Nobody else gets them before all here have heard it, or their time is over.
+        // No other client may get the locks until all local loss callbacks have finished or the lease has expired.
         var hearing = Stop(null);
         if (left > TimeSpan.Zero) await hearing.WaitAsync(left, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (isInUse && left > Notice) await Task.Delay(Notice, TimeProvider.System).ConfigureAwait(false);
         if (hearing.IsCompleted) last.Complete();
-        else last.Drop();   // somebody still works: without a last word the locks are free when their time is over
+        else last.Drop();   // A callback is still running. Abort the call, so that the locks are freed only when the lease expires.
         await last.Reading.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Drop();
         await last.Writing.ConfigureAwait(false);
@@ -202,18 +200,18 @@ internal sealed partial class LockSession : IAsyncDisposable
         _alarm.Dispose();
     }
 
-    /// <summary>Who asked a moment before the end whether he has his lock acts on the answer a moment after it, by the clock on the wall.</summary>
+    /// <summary>A real-time grace period before the release, for code that checked its lock just before the session ended and acts just after.</summary>
     private static readonly TimeSpan Notice = TimeSpan.FromMilliseconds(20);
 
     private TimeSpan Left => _run - _time.GetElapsedTime(_asked);
 
-    /// <summary>The daemon says something. Not null: a program that has its lock now, and waits for the caller to let it go on.</summary>
+    /// <summary>Handles a response from the daemon. Returns a newly granted request that the caller must resume, or null.</summary>
     public IWaitingProgram? Take(LockCall call, HoldResponse told)
     {
         lock (_gate)
         {
             if (call == _former && told.Time is { } time) TakeFromFormer(time);
-            if (call != _call) return null;   // what else a daemon says that was left does not count
+            if (call != _call) return null;   // Ignore all other responses from a previous daemon.
         }
 
         switch (told.MessageCase)
@@ -224,7 +222,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             case HoldResponse.MessageOneofCase.Wanted: Answer(told.Wanted.Request); break;
             case HoldResponse.MessageOneofCase.Resumed: Arrive(); break;
             case HoldResponse.MessageOneofCase.Leaving: PrepareToMove(); break;
-            default: break;   // the daemon is a newer one
+            default: break;   // An unknown response from a newer daemon.
         }
 
         lock (_gate)
@@ -237,7 +235,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>The connection is gone, or the daemon says that the session is over.</summary>
+    /// <summary>Handles a call that ended because the connection was lost or the daemon ended the session.</summary>
     public void OnEnded(LockCall call, MembershipException failure)
     {
         lock (_gate)
@@ -254,7 +252,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         if (failure.Word == ServerWords.LocksLost || GivesUpOn(failure) || !TryMove()) End(failure);
     }
 
-    /// <summary>Until time is to be asked for again; zero: now; infinite: there is nothing to have time for.</summary>
+    /// <summary>Returns the time until the next lease renewal: zero if it is due now, or infinite if no lease is needed.</summary>
     public TimeSpan UntilAsk(LockCall call, long asked)
     {
         lock (_gate)
@@ -265,12 +263,12 @@ internal sealed partial class LockSession : IAsyncDisposable
             GiveOldBack();
         }
 
-        // A daemon that owes so many answers is frozen, or the way to it is cut.
+        // Half the lease has passed without a response, so the daemon is frozen or unreachable. Try to migrate.
         if (asked != 0 && _granted > 0 && Left > TimeSpan.Zero && Left < _run / 2 && TryMove()) return Timeout.InfiniteTimeSpan;
         return TimeSpan.Zero;
     }
 
-    /// <summary>While the session changes its daemon nothing is said: <see cref="Arrive"/> says it all.</summary>
+    /// <summary>Sends a request, except during a migration, after which <see cref="Arrive"/> resends the whole state.</summary>
     private void Send(HoldRequest request)
     {
         lock (_gate)
@@ -294,7 +292,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (_isOver) return;
-            var hasRunOut = _granted > 0 && Left <= TimeSpan.Zero;   // then all may be another one's by now, whatever the daemon says
+            var hasRunOut = _granted > 0 && Left <= TimeSpan.Zero;   // After an expiry, other clients may hold the locks, so a late renewal must not revive them.
             if (!hasRunOut)
             {
                 (_asked, _run) = ((long)time.Sent, TimeSpan.FromMilliseconds(time.RunMs));
@@ -320,17 +318,17 @@ internal sealed partial class LockSession : IAsyncDisposable
             _foundThere?.Add(granted.Request);
             if (!_locks.TryGetValue(granted.Request, out var entry))
             {
-                SendRelease(granted.Request);   // it was given back while this came, and another daemon of the cluster may not have heard that
+                SendRelease(granted.Request);   // The lock was released while the grant was in flight, and this daemon may have missed the release.
                 return;
             }
 
-            if (entry.IsGranted) return;   // another daemon says so too
+            if (entry.IsGranted) return;   // A new daemon is confirming an existing grant.
             entry.Take(granted, _time.GetTimestamp());
             Hold(granted.Request, entry);
         }
     }
 
-    /// <summary>Hands a granted lock to whoever asked for it, as soon as there is time to act on it. With what an old answer has left, from when this program or its daemon was slow, the lock would be lost as soon as it begins.</summary>
+    /// <summary>Hands a granted lock to its caller once the lease has enough time left. With the remainder of an old lease, after a slow client or daemon, the lock would be lost immediately.</summary>
     private void Hold(ulong request, AskedLock entry)
     {
         if (_isOver || _alarm.IsCancellationRequested || entry.IsGranted || entry.Token is null) return;
@@ -357,7 +355,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (!_locks.TryGetValue(refused.Request, out entry)) return;
             if (entry.Token is not null)
             {
-                entry.IsUnheard = entry.IsWritten;   // not the lock was refused, but what was said of it
+                entry.IsUnheard = entry.IsWritten;   // The lock is already granted, so the rejection is for a later request about it, such as a value write.
                 return;
             }
 
@@ -367,14 +365,14 @@ internal sealed partial class LockSession : IAsyncDisposable
         entry.Refuse(refused);
     }
 
-    /// <summary>All locks are lost. The daemon hears nothing, and frees them when it is sure that nobody acts on them any more.</summary>
+    /// <summary>Ends the session and loses all locks. The daemon is not notified, and frees the locks once it is sure that the lease has expired.</summary>
     private void End(MembershipException? failure)
     {
-        _ = Stop(failure);   // what users have registered must not hold up anybody here
+        _ = Stop(failure);   // Not awaited: application callbacks must not block this thread.
         Drop();
     }
 
-    /// <summary>From here on nobody in this program has a lock. Completes when all that wanted to know have heard it.</summary>
+    /// <summary>Marks all locks as lost. The returned task completes when all loss callbacks have finished.</summary>
     private Task Stop(MembershipException? failure)
     {
         List<AskedLock> waiting;
@@ -388,7 +386,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             _lostCallbacks = CallbackThreads.BeginCancel(lost);
         }
 
-        CallbackThreads.WaitUntilCancelled(lost);   // outside the lock, which callbacks take
+        CallbackThreads.WaitUntilCancelled(lost);   // Wait outside the lock, because the callbacks take it.
         foreach (var entry in waiting) entry.Refuse(null);
         return _lostCallbacks;
     }

@@ -6,8 +6,7 @@ namespace Membership.Client;
 
 /// <summary>Writes the requests of one <see cref="LockCall"/> in order, and a lease renewal whenever one is due.</summary>
 /// <remarks>
-/// On a lane the caller or the <see cref="TimerThread"/> writes, so neither a lock nor a renewal needs the thread pool. The gRPC stream
-/// is written on the pool, which HTTP/2 needs in any case.
+/// On the fast path, the caller or the <see cref="TimerThread"/> writes, so neither a lock request nor a renewal needs the thread pool. The gRPC stream is written on the thread pool, which HTTP/2 needs anyway.
 /// </remarks>
 internal sealed class LockWriter
 {
@@ -20,7 +19,7 @@ internal sealed class LockWriter
     private readonly Action<Exception> _failed;
     private readonly ITimer _nextRenewal;
     private readonly ConcurrentQueue<HoldRequest> _requests = new();
-    private readonly WorkCalls _writes = new(isTaken: true);   // until Start
+    private readonly WorkCalls _writes = new(isTaken: true);   // Held until Start, so that nothing is written earlier.
     private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Lane? _lane;
     private volatile bool _isComplete;
@@ -29,9 +28,9 @@ internal sealed class LockWriter
     private long _renewedAt;
     private bool _hasJustRenewed;
 
-    /// <param name="stream">Used unless there is a lane.</param>
-    /// <param name="untilRenewal">Takes the timestamp of the last renewal: see <see cref="LockSession.UntilAsk"/>.</param>
-    /// <param name="moves">The session can move to another node.</param>
+    /// <param name="stream">The gRPC request stream, used unless there is a fast-path socket.</param>
+    /// <param name="untilRenewal">Returns the time until the next renewal, given the timestamp of the last. See <see cref="LockSession.UntilAsk"/>.</param>
+    /// <param name="moves">Whether the session can migrate to another node.</param>
     /// <param name="time">The client's clock.</param>
     /// <param name="failed">Called with an unexpected exception, after which nothing is written.</param>
     public LockWriter(
@@ -42,10 +41,10 @@ internal sealed class LockWriter
             .CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Completes when nothing is written any more. Never fails.</summary>
+    /// <summary>Completes when the writer has stopped. Never faults.</summary>
     public Task Finished => _finished.Task;
 
-    /// <summary>Begins to write: to the lane, or to the gRPC stream if there is none. Only the first call counts.</summary>
+    /// <summary>Starts writing to the fast-path socket, or to the gRPC stream if there is none. Later calls have no effect.</summary>
     public void Start(Lane? lane)
     {
         if (Interlocked.Exchange(ref _isStarted, 1) != 0) return;
@@ -53,7 +52,7 @@ internal sealed class LockWriter
         Write();
     }
 
-    /// <summary>Never blocks. Ignored after <see cref="Complete"/> or <see cref="Abort"/>.</summary>
+    /// <summary>Queues a request without blocking. Ignored after <see cref="Complete"/> or <see cref="Abort"/>.</summary>
     public void Send(HoldRequest request)
     {
         if (_isComplete || _isAborted) return;
@@ -61,23 +60,23 @@ internal sealed class LockWriter
         Wake();
     }
 
-    /// <summary>The request that renews the lease from this timestamp on.</summary>
+    /// <summary>Creates a request that renews the lease from the given timestamp.</summary>
     public HoldRequest Renewal(long now) => new() { Ask = new LockAsk { Sent = (ulong)now, Moves = _moves } };
 
-    /// <summary>Checks for requests and for a due renewal.</summary>
+    /// <summary>Wakes the writer to send queued requests and a renewal if one is due.</summary>
     public void Wake()
     {
         if (_writes.Call()) Write();
     }
 
-    /// <summary>Writes what is queued and ends the session in good order.</summary>
+    /// <summary>Writes the queued requests and then closes the session gracefully.</summary>
     public void Complete()
     {
         _isComplete = true;
         Wake();
     }
 
-    /// <summary>Stops without ending the session: the daemon keeps its locks until the lease has expired.</summary>
+    /// <summary>Stops writing without closing the session. The daemon keeps the locks until the lease expires.</summary>
     public void Abort()
     {
         _isAborted = true;
@@ -91,7 +90,7 @@ internal sealed class LockWriter
         else ThreadPool.UnsafeQueueUserWorkItem(static writer => _ = writer.WriteAllAsync(), this, preferLocal: false);
     }
 
-    /// <summary>Runs on one thread at a time, and never fails. After the last request or an error nobody enters it again.</summary>
+    /// <summary>The write loop. Runs on one thread at a time and never faults. It is not entered again after completion or an error.</summary>
     private async Task WriteAllAsync()
     {
         try
@@ -100,7 +99,7 @@ internal sealed class LockWriter
             {
                 long round = _writes.BeginRound();
                 if (_isAborted) break;
-                bool isLast = _isComplete;   // read before the queue: everything sent before Complete is written
+                bool isLast = _isComplete;   // Read before the queue, so that everything sent before Complete is written.
                 if (Next(out bool othersFollow) is { } request)
                 {
                     if (_lane is not { } lane) await WriteToStreamAsync(request, othersFollow).ConfigureAwait(false);
@@ -121,7 +120,7 @@ internal sealed class LockWriter
         }
         catch (Exception ended) when (CallEnd.IsSeenIn(ended))
         {
-            // The reader gets the status of the call.
+            // The reader gets the call's status and reports it.
         }
         catch (Exception defect)
         {
@@ -132,12 +131,12 @@ internal sealed class LockWriter
         _finished.TrySetResult();
     }
 
-    /// <summary>A due renewal, else the oldest request. Null: there is neither, and the timer is set for the next renewal.</summary>
+    /// <summary>Returns a due renewal, or else the oldest request. If there is neither, sets the timer for the next renewal and returns null.</summary>
     private HoldRequest? Next(out bool othersFollow)
     {
         othersFollow = false;
         var untilRenewal = _untilRenewal(_renewedAt);
-        _hasJustRenewed = untilRenewal == TimeSpan.Zero && !_hasJustRenewed;   // never two in a row: requests must get their turn
+        _hasJustRenewed = untilRenewal == TimeSpan.Zero && !_hasJustRenewed;   // Never two renewals in a row, or requests could starve.
         if (_hasJustRenewed) return Renewal(_renewedAt = _time.GetTimestamp());
         if (_requests.TryDequeue(out var request))
         {
@@ -145,7 +144,7 @@ internal sealed class LockWriter
             return request;
         }
 
-        // Some timers drop fractions of a millisecond, and would fire again and again until that has passed.
+        // Round up, because some timers truncate to milliseconds and would fire repeatedly during the remaining fraction.
         if (untilRenewal != Timeout.InfiniteTimeSpan)
             _nextRenewal.Change(TimeSpan.FromMilliseconds(Math.Ceiling(untilRenewal.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
         return null;

@@ -10,16 +10,16 @@ internal sealed class LossSignals
     private readonly List<CancellationTokenSource> _sources = [];
     private CancellationToken? _lost;
 
-    /// <summary>Every source, in the order of creation.</summary>
+    /// <summary>All registered sources, in creation order.</summary>
     public IReadOnlyList<CancellationTokenSource> Sources => _sources;
 
-    /// <summary>The token of <see cref="HeldLock.Lost"/>; null: nobody has asked for it yet.</summary>
+    /// <summary>The token of <see cref="HeldLock.Lost"/>, or null if it has not been created yet.</summary>
     public CancellationToken? Known => _lost;
 
     /// <summary>Creates the token of <see cref="HeldLock.Lost"/>.</summary>
     public CancellationToken CreateLost() => (_lost = Add(new CancellationTokenSource())).Value;
 
-    /// <summary>Adds a further source, and returns its token.</summary>
+    /// <summary>Registers another source and returns its token.</summary>
     public CancellationToken Add(CancellationTokenSource source)
     {
         _sources.Add(source);

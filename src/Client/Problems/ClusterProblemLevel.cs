@@ -1,14 +1,14 @@
 namespace Membership.Client;
 
-/// <summary>How bad a <see cref="ClusterProblem"/> is.</summary>
+/// <summary>The severity of a <see cref="ClusterProblem"/>.</summary>
 public enum ClusterProblemLevel
 {
-    /// <summary>Worth knowing; the cluster is as well as its configuration lets it be.</summary>
+    /// <summary>Informational. The cluster is as healthy as its configuration allows.</summary>
     Note,
 
-    /// <summary>Everything is served, but the cluster could bear more than it can now.</summary>
+    /// <summary>All services are available, but redundancy is reduced.</summary>
     Warning,
 
-    /// <summary>Something that should be served is not.</summary>
+    /// <summary>A service that should be available is not.</summary>
     Critical,
 }

@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The cluster's one list of problems: what <c>mbr status</c> shows, judged by the daemons and the same on every node.</summary>
+/// <summary>Lists and hides the cluster problems that <c>mbr status</c> shows. The daemons evaluate the list, and it is the same on every node.</summary>
 /// <example>
 /// <code>
 /// foreach (var problem in await client.Problems.ListAsync(cancellationToken))
@@ -22,30 +22,30 @@ public sealed class ProblemClient
         _client = client;
     }
 
-    /// <summary>All that is wrong now, the gravest first, hidden problems last. A daemon older than the list gives none: see <see cref="MembershipClient.GetStatusAsync"/>.</summary>
+    /// <summary>Lists the current problems, most severe first and hidden ones last. A daemon that predates the problem list returns none; use <see cref="MembershipClient.GetStatusAsync"/> instead.</summary>
     public async Task<IReadOnlyList<ClusterProblem>> ListAsync(CancellationToken cancellationToken = default)
     {
         var status = await _client.GetStatusAsync(cancellationToken).ConfigureAwait(false);
         return [.. status.Problems.Select(ClusterProblem.Of)];
     }
 
-    /// <summary>What is known and looked after does not count for a while, on all nodes, so that it does not hide anything new.</summary>
-    /// <param name="id">Of the problem. Fails with <see cref="MembershipReason.NotFound"/> when there is none of that id now.</param>
-    /// <param name="time">How long; 30 days at most.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the change.</param>
+    /// <summary>Hides (silences) a known problem on all nodes for a limited time, so that it does not mask new problems.</summary>
+    /// <param name="id">The problem's id. The call fails with <see cref="MembershipReason.NotFound"/> if no such problem currently exists.</param>
+    /// <param name="time">How long to hide the problem, at most 30 days.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public async Task<ClusterProblem> HideAsync(string id, TimeSpan time, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
         return ClusterProblem.Of(await SayAsync(id, time, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>A hidden problem counts again.</summary>
-    /// <param name="id">Of the problem. Fails with <see cref="MembershipReason.NotFound"/> when there is none of that id now.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the change.</param>
+    /// <summary>Unhides a problem, so that it counts toward the cluster's health again.</summary>
+    /// <param name="id">The problem's id. The call fails with <see cref="MembershipReason.NotFound"/> if no such problem currently exists.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public async Task<ClusterProblem> ShowAsync(string id, CancellationToken cancellationToken = default) =>
         ClusterProblem.Of(await SayAsync(id, TimeSpan.Zero, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Hides a problem for so long; zero: it counts again.</summary>
+    /// <summary>Hides a problem for the given time, or unhides it if the time is zero.</summary>
     internal async Task<Problem> SayAsync(string id, TimeSpan time, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(id);

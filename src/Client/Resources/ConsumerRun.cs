@@ -2,8 +2,8 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>One start: the user's method, and the clock that cancels it in time.</summary>
-/// <remarks>One thread calls its methods; any may read.</remarks>
+/// <summary>One run of a consumer resource: the application's method, and the timer that cancels it when the lease expires.</summary>
+/// <remarks>One thread calls the methods. The properties may be read from any thread.</remarks>
 internal sealed class ConsumerRun : IDisposable
 {
     private readonly Lock _gate = new();
@@ -17,11 +17,11 @@ internal sealed class ConsumerRun : IDisposable
     private volatile bool _hasBegun;
     private volatile ServeEnded? _end;
 
-    /// <param name="hold">This start.</param>
-    /// <param name="run">The user's method.</param>
-    /// <param name="earlier">Ends with an earlier start, which this one must not meet.</param>
-    /// <param name="changed">Called when there is something to tell the daemon.</param>
-    /// <param name="time">The clock of this program.</param>
+    /// <param name="hold">The resource name and fencing token of this run.</param>
+    /// <param name="run">The application's method.</param>
+    /// <param name="earlier">Completes when the previous run has ended. The two runs must not overlap.</param>
+    /// <param name="changed">Called when there is a state change to report to the daemon.</param>
+    /// <param name="time">The client's clock.</param>
     public ConsumerRun(FailoverHold hold, Func<FailoverHold, CancellationToken, Task> run, Task earlier, Action changed, TimeProvider time)
     {
         (Hold, _time) = (hold.Number, time);
@@ -31,28 +31,28 @@ internal sealed class ConsumerRun : IDisposable
 
     public ulong Hold { get; }
 
-    /// <summary>Ends with the user's method. Never fails.</summary>
+    /// <summary>Completes when the application's method has ended. Never faults.</summary>
     public Task Life { get; }
 
-    /// <summary>No earlier start is left: from here on it asks for time. Behind one that hangs it would otherwise be about to start for ever, where another program could.</summary>
+    /// <summary>Whether the previous run has ended, so that this one may request a lease. Otherwise a run behind a hung one would appear to be starting forever, although another client could take over.</summary>
     public bool IsNext => _isNext;
 
-    /// <summary>The user's method was called.</summary>
+    /// <summary>Whether the application's method has been called.</summary>
     public bool HasBegun => _hasBegun;
 
-    /// <summary>How it ended; null: not yet.</summary>
+    /// <summary>The outcome of the run, or null if it has not ended.</summary>
     public ServeEnded? End => _end;
 
-    /// <summary>The daemon was told how it ended.</summary>
+    /// <summary>Whether the outcome has been reported to the daemon.</summary>
     public bool IsTold { get; set; }
 
-    /// <summary>It may go on for a while, counted from when the question was sent: however long the answer took, and whatever stood still meanwhile.</summary>
+    /// <summary>Renews the lease. It counts from when the request was sent, so a slow response or a process pause cannot lengthen it.</summary>
     public void Extend(ServeTime granted)
     {
         var left = TimeSpan.FromMilliseconds(granted.RunMs) - _time.GetElapsedTime((long)granted.Sent);
         lock (_gate)
         {
-            // An answer that comes behind the word to stop would set the clock of that anew.
+            // A renewal that arrives after a stop request must not rearm the timer.
             if (!_isOver && left > TimeSpan.Zero) _stop.CancelAfter(left);
             else Cancel();
         }
@@ -60,24 +60,24 @@ internal sealed class ConsumerRun : IDisposable
         _hasTime.TrySetResult();
     }
 
-    /// <summary>The cluster wants it to stop.</summary>
+    /// <summary>Cancels the run because the cluster requested a stop.</summary>
     public void Stop()
     {
         _isAsked = true;
         Cancel();
     }
 
-    /// <summary>The program ends.</summary>
+    /// <summary>Cancels the run because the client is shutting down.</summary>
     public void Close()
     {
         _isClosing = true;
         Stop();
     }
 
-    /// <summary>After <see cref="Life"/> has ended.</summary>
+    /// <summary>Releases the timer. Call only after <see cref="Life"/> has completed.</summary>
     public void Dispose() => _stop.Dispose();
 
-    // Through the timer: the application's callbacks on the token must not hold up the thread that reads from the daemon.
+    // Cancels through the timer, so that the application's token callbacks cannot block the thread that reads from the daemon.
     private void Cancel()
     {
         lock (_gate)
@@ -115,11 +115,11 @@ internal sealed class ConsumerRun : IDisposable
         try
         {
             await run(hold, _stop.Token).ConfigureAwait(false);
-            return "it returned, though nobody had asked it to stop";
+            return "it returned without being asked to stop";
         }
         catch (Exception failure)
         {
-            return failure.Message;   // whatever it is, the operator gets to know it
+            return failure.Message;   // The message of any exception is shown to the operator.
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace Membership.Client;
 
-/// <summary>Work that the cluster runs in one program at a time: a resource of type <c>consumer</c>. Registered with <c>AddFailoverConsumer</c>.</summary>
+/// <summary>Work that the cluster runs in one process at a time, as a resource of type <c>consumer</c>. Register it with <c>AddFailoverConsumer</c>.</summary>
 /// <example>
 /// <code>
 /// sealed class Report(Database database) : IFailoverConsumer
@@ -18,9 +18,9 @@ namespace Membership.Client;
 /// </example>
 public interface IFailoverConsumer
 {
-    /// <summary>Works until cancelled, and then ends soon: when the time of this node runs out another one begins.</summary>
-    /// <remarks>Whoever returns or throws earlier has failed; the message is the reason that operators see. It is started again, after some failures on another node.</remarks>
-    /// <param name="hold">This start.</param>
-    /// <param name="cancellationToken">Cancelled when the cluster stops or moves the resource, when the program ends, and when the daemon has not been heard of for so long that another node may take over.</param>
+    /// <summary>Does the work until canceled, and must then return promptly. Another node starts the resource when this node's lease expires.</summary>
+    /// <remarks>Returning or throwing before cancellation counts as a failure, and operators see the exception message as the reason. The resource is restarted, and after repeated failures it moves to another node.</remarks>
+    /// <param name="hold">The resource name and fencing token of this run.</param>
+    /// <param name="cancellationToken">Canceled when the cluster stops or moves the resource, when the host stops, or when the lease expires because the daemon has not responded.</param>
     Task RunAsync(FailoverHold hold, CancellationToken cancellationToken);
 }

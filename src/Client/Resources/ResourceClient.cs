@@ -3,12 +3,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Resources: what the cluster runs on exactly one node and moves when that node is lost.</summary>
+/// <summary>Inspects, controls and serves resources: services that the cluster runs on exactly one node and fails over when that node is lost.</summary>
 /// <remarks>
-/// A change returns when it took effect at its place of the order; <see cref="WaitAsync"/> waits until the resource has arrived. Every
-/// call fails with <see cref="MembershipReason.Unsupported"/> where the daemon is older than resources, with
-/// <see cref="MembershipReason.NotFound"/> for a resource or node that the configuration does not have, and with
-/// <see cref="MembershipReason.NotPossibleNow"/> for example without quorum.
+/// A change returns once it is committed in the total order; use <see cref="WaitAsync"/> to wait until the resource reaches its target. Calls fail with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support resources, with <see cref="MembershipReason.NotFound"/> if the resource or node is not configured, and with <see cref="MembershipReason.NotPossibleNow"/> if, for example, there is no quorum.
 /// </remarks>
 /// <example>
 /// <code>
@@ -28,10 +25,9 @@ public sealed class ResourceClient
         _client = client;
     }
 
-    /// <summary>All resources as the daemon knows them now, with the nodes they may run on.</summary>
+    /// <summary>Gets all resources as currently known to the daemon, and the nodes on which they may run.</summary>
     /// <remarks>
-    /// A node with <see cref="ResourceNode.KeeperMissing"/> can start none: its membership-keeper has to be started. One with <see cref="ResourceNode.SectionDiffers"/>
-    /// has not the resources section in force: that takes effect when all members have the same. Daemons older than these two say false.
+    /// A node with <see cref="ResourceNode.KeeperMissing"/> cannot start resources until its membership-keeper is started. A node with <see cref="ResourceNode.SectionDiffers"/> has a <c>resources</c> section that differs from the active one; a section takes effect when it is identical on all members. Daemons that predate these two fields report false.
     /// </remarks>
     public async Task<ResourceTable> ListAsync(CancellationToken cancellationToken = default)
     {
@@ -39,8 +35,8 @@ public sealed class ResourceClient
         return response.Table ?? new ResourceTable();
     }
 
-    /// <summary>The current table, then the new one at each change, through losses of the connection.</summary>
-    /// <remarks>A reader that is slow gets the newest table only. After a loss the current one comes again, also when nothing has changed.</remarks>
+    /// <summary>Streams the current resource table, then the new table after each change. Reconnects automatically.</summary>
+    /// <remarks>A slow reader receives only the latest table. After a reconnect the current table is sent again, even if nothing changed.</remarks>
     public async IAsyncEnumerable<ResourceTable> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var responses = _client.StreamAsync("Watching resources", cancel => _service.WatchResources(new WatchResourcesRequest(), cancellationToken: cancel), cancellationToken);
@@ -50,38 +46,38 @@ public sealed class ResourceClient
         }
     }
 
-    /// <summary>Moves a resource to a node, which it prefers from now on.</summary>
-    /// <param name="name">Of the resource.</param>
-    /// <param name="node">Number of the node; 0: where it runs best, and forget earlier moves.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the change.</param>
+    /// <summary>Moves a resource to a node and makes that node its preferred location.</summary>
+    /// <param name="name">The name of the resource.</param>
+    /// <param name="node">The target node's id, or 0 to clear earlier moves and let the cluster choose the best node.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public Task<ActOnResourceResponse> MoveAsync(string name, uint node, CancellationToken cancellationToken = default) =>
         ActAsync("Moving", name, ResourceAction.Move, node, cancellationToken);
 
-    /// <summary>Lets a resource run again after <see cref="StopAsync"/>.</summary>
+    /// <summary>Allows a resource to run again after <see cref="StopAsync"/>.</summary>
     public Task<ActOnResourceResponse> StartAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Starting", name, ResourceAction.Start, 0, cancellationToken);
 
-    /// <summary>Stops a resource; it runs nowhere until <see cref="StartAsync"/>.</summary>
+    /// <summary>Stops a resource on all nodes until <see cref="StartAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
 
-    /// <summary>Has the cluster leave a resource as it is, running or not, until <see cref="ReleaseAsync"/>.</summary>
+    /// <summary>Makes a resource unmanaged: the cluster leaves it as it is, running or not, until <see cref="ReleaseAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> HoldAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Holding", name, ResourceAction.Hold, 0, cancellationToken);
 
-    /// <summary>Has the cluster decide about a resource again after <see cref="HoldAsync"/>.</summary>
+    /// <summary>Returns a resource to cluster management after <see cref="HoldAsync"/>.</summary>
     public Task<ActOnResourceResponse> ReleaseAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Releasing", name, ResourceAction.Release, 0, cancellationToken);
 
-    /// <summary>Forgets the failures of a resource, so that it may be tried again.</summary>
-    /// <param name="name">Of the resource.</param>
-    /// <param name="node">Number of the node on which it failed; 0: all.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the change.</param>
+    /// <summary>Clears a resource's recorded failures, so that the cluster may try it again.</summary>
+    /// <param name="name">The name of the resource.</param>
+    /// <param name="node">The id of the node whose failures to clear, or 0 for all nodes.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public Task<ActOnResourceResponse> ClearAsync(string name, uint node = 0, CancellationToken cancellationToken = default) =>
         ActAsync("Clearing the failures of", name, ResourceAction.Clear, node, cancellationToken);
 
-    /// <summary>Puts a node into standby, in which it votes but runs no resources, or takes it back.</summary>
-    /// <returns>All resources right after the change.</returns>
+    /// <summary>Puts a node in standby or brings it back online. A node in standby votes but runs no resources.</summary>
+    /// <returns>The resource table immediately after the change.</returns>
     public async Task<ResourceTable> SetStandbyAsync(uint node, bool standby, CancellationToken cancellationToken = default)
     {
         var request = new SetNodeStandbyRequest { Node = node, Standby = standby };
@@ -89,8 +85,8 @@ public sealed class ResourceClient
         return response.Table ?? new ResourceTable();
     }
 
-    /// <summary>Vouches that a missing node runs nothing, so that what must never run twice may start elsewhere. If it does run, there are two.</summary>
-    /// <returns>All resources right after the change.</returns>
+    /// <summary>Confirms that a missing node runs nothing (manual fencing), so that its exclusive resources may start elsewhere. If the node is still running them, they will run twice (split brain).</summary>
+    /// <returns>The resource table immediately after the change.</returns>
     public async Task<ResourceTable> ConfirmDownAsync(uint node, CancellationToken cancellationToken = default)
     {
         var request = new ConfirmNodeDownRequest { Node = node };
@@ -98,20 +94,19 @@ public sealed class ResourceClient
         return response.Table ?? new ResourceTable();
     }
 
-    /// <summary>Why a resource is where it is: the decision, each node, and what would have to change for another one.</summary>
+    /// <summary>Explains a resource's placement: the decision, the reason for each node, and what would have to change for a different decision.</summary>
     public Task<ExplainResourceResponse> ExplainAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         return _client.CallAsync($"Explaining {name}", call => _service.ExplainResourceAsync(new ExplainResourceRequest { Name = name }, call), cancellationToken);
     }
 
-    /// <summary>Waits until a changed resource is where the cluster wants it, or stays where it is until somebody acts.</summary>
+    /// <summary>Waits until a changed resource reaches its target state, or cannot progress without an operator.</summary>
     /// <remarks>
-    /// Look at the state of what is returned: it is <see cref="ResourceState.Failed"/> or <see cref="ResourceState.Blocked"/> where the
-    /// resource did not get there. Waits without limit; a resource that is blocked for a while, for example without quorum, is waited for.
+    /// Check the returned state: it is <see cref="ResourceState.Failed"/> or <see cref="ResourceState.Blocked"/> if the resource did not reach its target. There is no timeout, and the wait continues while the resource is temporarily blocked, for example without quorum.
     /// </remarks>
-    /// <param name="change">What the change returned.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the change.</param>
+    /// <param name="change">The response of the call that changed the resource.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public async Task<ResourceStatus> WaitAsync(ActOnResourceResponse change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
@@ -126,14 +121,13 @@ public sealed class ResourceClient
         throw new MembershipException(MembershipReason.Internal, $"Waiting for {name}: the watch ended without an error.");
     }
 
-    /// <summary>Serves a resource of type <c>consumer</c>: runs a method whenever the node of this program's daemon owns the resource, and cancels it in time. In a program with a host use <c>AddFailoverConsumer</c>.</summary>
+    /// <summary>Serves a resource of type <c>consumer</c>: runs a method whenever the connected node owns the resource, and cancels it before another node takes over. In a hosted application, use <c>AddFailoverConsumer</c> instead.</summary>
     /// <remarks>
-    /// Returns when it is cancelled, the method has ended and the resource is given back. Comes back by itself after a loss of the connection, and the method goes on meanwhile for as long as it may.
-    /// Throws <see cref="MembershipException"/> as streams do, when the method has ended: with <see cref="MembershipReason.NotFound"/> where the configuration has no such resource.
+    /// After cancellation, the task completes once the method has ended and the resource is released. The client reconnects automatically, and the method keeps running in the meantime while its lease is valid. As with streams, a final failure throws <see cref="MembershipException"/>, but only after the method has ended. The reason is <see cref="MembershipReason.NotFound"/> if the resource is not configured.
     /// </remarks>
-    /// <param name="name">Of the resource.</param>
-    /// <param name="run">As <see cref="IFailoverConsumer.RunAsync"/>.</param>
-    /// <param name="cancellationToken">Gives the resource back.</param>
+    /// <param name="name">The name of the resource.</param>
+    /// <param name="run">The work to run, with the same contract as <see cref="IFailoverConsumer.RunAsync"/>.</param>
+    /// <param name="cancellationToken">Stops serving and releases the resource.</param>
     public Task ServeAsync(string name, Func<FailoverHold, CancellationToken, Task> run, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);

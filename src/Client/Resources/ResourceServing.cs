@@ -4,19 +4,19 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Serves one resource: one call to the daemon after the other, and the user's method whenever the daemon says so.</summary>
-/// <remarks>What there is to say follows from the state of the run, not from events: so it is said in the next call where this one is lost.</remarks>
+/// <summary>Serves one consumer resource. Keeps a call to the daemon open, and runs the application's method whenever the daemon starts the resource.</summary>
+/// <remarks>Requests are derived from the run's state, not from events, so that they are sent again on the next call if one is lost.</remarks>
 internal sealed class ResourceServing(
     ResourceService.ResourceServiceClient service, MembershipClientOptions options, Reconnect reconnect, string name, Func<FailoverHold, CancellationToken, Task> run) : IDisposable
 {
     private readonly string _operation = $"Serving {name}";
     private readonly Channel<bool> _news = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
-    private volatile ConsumerRun? _run;   // the last start; replaced by the reader alone
+    private volatile ConsumerRun? _run;   // The latest run. Only the reader replaces it.
     private volatile bool _isClosing;
-    private Task _nextNews = Task.CompletedTask;   // outlives a call: one that was forgotten would take the news of the next one
+    private Task _nextNews = Task.CompletedTask;   // Kept across calls, because an abandoned read would consume the next call's signal.
     private TimeSpan _askPause = AskPace.Shortest;
 
-    /// <summary>Until cancelled, or until a failure that no later try can mend. Then the user's method has ended.</summary>
+    /// <summary>Serves until canceled or until a failure that a retry cannot fix. Completes only after the application's method has ended.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var started = options.TimeProvider.GetTimestamp();
@@ -28,7 +28,7 @@ internal sealed class ResourceServing(
                 var failure = await ServeAsync(cancellationToken).ConfigureAwait(false);
                 if (_isClosing) return;
                 if (reconnect.OnFailed(options.TimeProvider.GetElapsedTime(started), failure.Reason) is not { } pause) throw failure;
-                if (_run is { End: null } && pause > options.ReconnectDelayMin) pause = options.ReconnectDelayMin;   // its time is running out
+                if (_run is { End: null } && pause > options.ReconnectDelayMin) pause = options.ReconnectDelayMin;   // Retry quickly, because the lease is running out.
                 options.ConnectionChanged?.Invoke(new ConnectionState(false, failure, pause));
                 await Task.Delay(pause, options.TimeProvider, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -51,7 +51,7 @@ internal sealed class ResourceServing(
 
     private void Tell() => _news.Writer.TryWrite(true);
 
-    /// <summary>One call, from the offer to its loss; returns why it ended.</summary>
+    /// <summary>Runs one call, starting with the offer, and returns the reason why it ended.</summary>
     private async Task<MembershipException> ServeAsync(CancellationToken closing)
     {
         using var call = service.Serve(cancellationToken: CancellationToken.None);
@@ -66,7 +66,7 @@ internal sealed class ResourceServing(
         return await reading.ConfigureAwait(false);
     }
 
-    /// <summary>When the resource is to be given back, and the daemon does not take it.</summary>
+    /// <summary>Completes if the daemon does not end the call within the call timeout after the resource was released at shutdown.</summary>
     private async Task GiveUpAsync(CancellationToken closing, CancellationToken ends)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(closing, ends);
@@ -109,7 +109,7 @@ internal sealed class ResourceServing(
             case ServeResponse.MessageOneofCase.Stop when told.Stop.Hold == current?.Hold && current.End is null:
                 current.Stop();
                 break;
-            default: break;   // of a start that is over, or of a newer daemon
+            default: break;   // A response for a run that has ended, or an unknown one from a newer daemon.
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class ResourceServing(
         }
         catch (Exception ended) when (CallEnd.IsSeenIn(ended))
         {
-            // The reader gets the status of the call.
+            // The reader gets the call's status and reports it.
         }
     }
 }

@@ -2,18 +2,18 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Whether a resource is still on its way to where the cluster wants it.</summary>
+/// <summary>Determines whether a resource has reached the state that the cluster wants.</summary>
 internal static class Settling
 {
-    /// <summary>Whether a table has the effects of a change at this place of the order.</summary>
+    /// <summary>Returns whether a table includes the change at the given log position.</summary>
     public static bool IsSince(ResourceTable table, ulong era, ulong place) =>
         table.Era > era || (table.Era == era && table.Place >= place);
 
-    /// <summary>Whether nothing more happens to it by itself: it has arrived, is left as it is, or waits for an operator.</summary>
+    /// <summary>Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed or needs an operator.</summary>
     public static bool IsSettled(ResourceStatus resource) =>
         resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasArrived(resource);
 
-    /// <summary>Whether it runs on the node on which it should, or nowhere as wanted.</summary>
+    /// <summary>Returns whether a resource is running on its target node, or is stopped as intended.</summary>
     public static bool HasArrived(ResourceStatus resource) => resource.State switch
     {
         ResourceState.Running => resource.Owner == resource.Wanted,
