@@ -4,8 +4,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>Counts and times the calls of clients, by method and by how they ended, and has a span written for each. Any thread.</summary>
-/// <remarks>Methods are those the server serves and statuses those of gRPC: nobody can make more of either.</remarks>
+/// <summary>Counts and times gRPC calls by method and status code, and emits a trace span for each call. Thread-safe.</summary>
+/// <remarks>Label cardinality is bounded: only the server's own methods and the gRPC status codes occur, so a client cannot add labels.</remarks>
 internal sealed class CallMetrics(TimeProvider time)
 {
     private static readonly object StartedKey = new();
@@ -14,7 +14,7 @@ internal sealed class CallMetrics(TimeProvider time)
     private readonly SortedDictionary<(string Method, string Status), DurationHistogram> _ended = [];
     private readonly SortedDictionary<string, int> _active = new(StringComparer.Ordinal);
 
-    /// <summary>Has every call of a server counted here, refused ones too.</summary>
+    /// <summary>Returns server options with hooks that record every call here, including rejected calls.</summary>
     public GrpcServerOptions Measure(GrpcServerOptions options) => options with
     {
         Authorize = context =>
@@ -29,7 +29,7 @@ internal sealed class CallMetrics(TimeProvider time)
         },
     };
 
-    /// <summary>A copy of all of it.</summary>
+    /// <summary>Returns a snapshot of all call metrics.</summary>
     public CallReading Read()
     {
         lock (_gate)
@@ -63,7 +63,7 @@ internal sealed class CallMetrics(TimeProvider time)
     private static string NameOf(ServerCallContext context) => context.Method.TrimStart('/');
 }
 
-/// <summary>What <see cref="CallMetrics"/> had counted at one moment.</summary>
-/// <param name="Ended">Durations of calls that have ended, by method and status.</param>
-/// <param name="Active">Calls under way, by method.</param>
+/// <summary>A snapshot of the gRPC call statistics in <see cref="CallMetrics"/>.</summary>
+/// <param name="Ended">Durations of completed calls, by method and status code.</param>
+/// <param name="Active">The number of calls in progress, by method.</param>
 internal sealed record CallReading(IReadOnlyList<(string Method, string Status, DurationCounts Durations)> Ended, IReadOnlyList<(string Method, int Count)> Active);

@@ -3,29 +3,28 @@ using Grpc.Core;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>One span for each call of a client that has ended, below the client's own where it sent a traceparent. Any thread.</summary>
+/// <summary>Emits one trace span for each completed gRPC call, as a child of the client's span if the client sent a traceparent header. Thread-safe.</summary>
 /// <remarks>
-/// Written as a whole at the end, so that no span is current while the call runs: what the daemon does for it concerns other calls too. Names and attributes are those
-/// of OpenTelemetry for RPC servers.
+/// The span is created only after the call has ended, so no span is current while the call runs. The work that the daemon does for one call is shared with other calls and must not be attributed to it. Names and attributes follow the OpenTelemetry conventions for RPC servers.
 /// </remarks>
 internal static class CallSpans
 {
     private const string ParentHeader = "traceparent";
     private const string ParentStateHeader = "tracestate";
 
-    /// <summary>Of all spans of the daemon.</summary>
+    /// <summary>The source of all trace spans that the daemon emits.</summary>
     public static readonly ActivitySource Source = new(DaemonVersion.Product, DaemonVersion.Text);
 
-    /// <summary>Writes a span; does nothing where nobody listens.</summary>
-    /// <param name="context">The call.</param>
-    /// <param name="took">How long it was under way.</param>
-    /// <param name="status">How it ended.</param>
-    /// <param name="now">The end on the machine's clock.</param>
+    /// <summary>Emits the span of a completed call. Does nothing if no trace listener is registered.</summary>
+    /// <param name="context">The completed call.</param>
+    /// <param name="took">The duration of the call.</param>
+    /// <param name="status">The final gRPC status of the call.</param>
+    /// <param name="now">The wall-clock time at which the call ended.</param>
     public static void Write(ServerCallContext context, TimeSpan took, Status status, DateTimeOffset now)
     {
         if (!Source.HasListeners()) return;
         var current = Activity.Current;
-        Activity.Current = null;   // the server's own activity is exported by nobody and must not be the parent
+        Activity.Current = null;   // The web server's own activity is never exported, so it must not become the parent span.
         try
         {
             var method = context.Method.TrimStart('/');
@@ -46,7 +45,7 @@ internal static class CallSpans
         }
     }
 
-    // As OpenTelemetry has it for servers: what the caller did wrong or wanted is no error of this side.
+    // Follows the OpenTelemetry convention for servers: a status that the caller caused or requested is not a server error.
     private static bool IsOurs(StatusCode status) =>
         status is StatusCode.Unknown or StatusCode.DeadlineExceeded or StatusCode.Unimplemented or StatusCode.Internal or StatusCode.Unavailable or StatusCode.DataLoss;
 

@@ -3,10 +3,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>Counts what happens outside the ring thread. Any thread.</summary>
+/// <summary>Holds the daemon's counters that are updated outside the ring thread. Thread-safe.</summary>
 internal sealed class DaemonCounters(TimeProvider time)
 {
-    /// <summary>Refused calls are counted by method and role up to this many pairs; further ones together.</summary>
+    /// <summary>The maximum number of (method, role) pairs for which denied calls are counted separately. Further methods share one counter per role.</summary>
     public const int DeniedMax = 256;
 
     private readonly ConcurrentDictionary<(string Rpc, string Role), long> _denied = new();
@@ -15,54 +15,54 @@ internal sealed class DaemonCounters(TimeProvider time)
     private long _diskErrors;
     private long _lastDiskError;
 
-    /// <summary>Calls of clients.</summary>
+    /// <summary>The statistics of gRPC calls from clients.</summary>
     public CallMetrics Calls { get; } = new(time);
 
-    /// <summary>Tells until when the certificate is good with which clients of other machines are served; null: none is.</summary>
+    /// <summary>Returns the time until the TLS certificate for remote clients expires, or null if there is no such certificate.</summary>
     public Func<TimeSpan?> CertificateLeft { get; set; } = static () => null;
 
-    /// <summary>Tells whether this node has the votes of the witness; null: there is no witness.</summary>
+    /// <summary>Returns whether the witness currently grants its votes to this node, or null if no witness is configured.</summary>
     public Func<bool?> WitnessGranted { get; set; } = static () => null;
 
-    /// <summary>Tells how the clients are; set once by whoever serves them.</summary>
+    /// <summary>Returns the current client stream statistics. Set once by the component that serves the clients.</summary>
     public Func<ClientsNow> Clients { get; set; } = static () => default;
 
-    /// <summary>The keys in use.</summary>
+    /// <summary>The ids of the loaded cluster keys, and whether each is the active key.</summary>
     public IReadOnlyList<(int Id, bool IsActive)> Keys => Volatile.Read(ref _keys);
 
-    /// <summary>Other keys are in use.</summary>
+    /// <summary>Replaces the list of loaded cluster keys.</summary>
     public void KeysAre(IReadOnlyList<ClusterKey> keys) => Volatile.Write(ref _keys, [.. keys.Select(key => ((int)key.Id, key.Active))]);
 
-    /// <summary>A call was refused for want of a role.</summary>
+    /// <summary>Counts a call that was denied because the caller lacks the required role.</summary>
     public void Denied(string rpc, string role)
     {
         var key = _denied.Count < DeniedMax || _denied.ContainsKey((rpc, role)) ? (rpc, role) : ("", role);
         _denied.AddOrUpdate(key, 1, static (_, count) => count + 1);
     }
 
-    /// <summary>So many lines of the audit log were lost.</summary>
+    /// <summary>Adds to the number of dropped audit log lines.</summary>
     public void AuditDropped(long lines) => Interlocked.Add(ref _auditDropped, lines);
 
-    /// <summary>The state directory could not be written.</summary>
+    /// <summary>Records a failed write to the state directory.</summary>
     public void DiskError()
     {
         Interlocked.Increment(ref _diskErrors);
         Volatile.Write(ref _lastDiskError, Now);
     }
 
-    /// <summary>All of it now.</summary>
+    /// <summary>Returns a snapshot of all counters.</summary>
     public ClientReading Read() => new(
         Clients(),
         [.. _denied.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
         Interlocked.Read(ref _auditDropped), Interlocked.Read(ref _diskErrors), Since(ref _lastDiskError), Calls.Read());
 
-    // 0 means never, so that no moment is 0.
+    // A stored timestamp of 0 means "never", so a real timestamp is at least 1.
     private long Now => Math.Max(1, time.GetTimestamp());
 
     private TimeSpan? Since(ref long at) => Volatile.Read(ref at) is var then and not 0 ? time.GetElapsedTime(then) : null;
 }
 
-/// <summary>What <see cref="DaemonCounters"/> had counted at one moment.</summary>
+/// <summary>A snapshot of the values in <see cref="DaemonCounters"/>.</summary>
 internal sealed record ClientReading(
     ClientsNow Now,
     IReadOnlyList<(string Rpc, string Role, long Count)> Denied,
@@ -71,10 +71,10 @@ internal sealed record ClientReading(
     TimeSpan? SinceDiskError,
     CallReading Calls);
 
-/// <summary>The clients of this daemon.</summary>
-/// <param name="Connected">Their streams open now.</param>
-/// <param name="QueuedBytes">Bytes of group events that sessions have not been given yet.</param>
-/// <param name="Gone">Streams that have ended since the start, whoever ended them, those cut off left out.</param>
-/// <param name="Cut">Streams that have ended since the start because they were cut off: nobody read them.</param>
-/// <param name="SinceCut">Since the last of them was cut off; null: none was.</param>
+/// <summary>Statistics about the client streams of this daemon.</summary>
+/// <param name="Connected">The number of open client streams.</param>
+/// <param name="QueuedBytes">Bytes of group events that have not been sent to sessions yet.</param>
+/// <param name="Gone">The number of streams that either end closed since the daemon started, excluding slow clients that the daemon disconnected.</param>
+/// <param name="Cut">The number of streams that the daemon disconnected since it started because the client did not read them.</param>
+/// <param name="SinceCut">The time since a slow client was last disconnected, or null if none was.</param>
 internal readonly record struct ClientsNow(int Connected, long QueuedBytes, long Gone, long Cut, TimeSpan? SinceCut);

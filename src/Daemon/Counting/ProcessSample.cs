@@ -2,36 +2,36 @@ using System.Diagnostics;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>This process, from outside the ring thread.</summary>
-/// <param name="Clients">See <see cref="DaemonCounters"/>.</param>
-/// <param name="Keys">Id and state of every key in use.</param>
-/// <param name="KeyAge">Since the key file was last written; null when it cannot be read.</param>
-/// <param name="CertificateLeft">Until the certificate for clients of other machines, or one of its authorities, ends; null without such clients.</param>
-/// <param name="WitnessGranted">This node has the votes of the witness; null: there is no witness.</param>
-/// <param name="StateFreeBytes">Free space below the state directory; null when it cannot be told.</param>
-/// <param name="Cpu">User and system time.</param>
-/// <param name="ResidentBytes">Resident memory.</param>
-/// <param name="StartTime">When the process began, seconds since 1970.</param>
+/// <summary>A snapshot of the daemon's process-level measurements, taken outside the ring thread.</summary>
+/// <param name="Clients">The client, audit and disk counters from <see cref="DaemonCounters"/>.</param>
+/// <param name="Keys">The id and state of every loaded cluster key.</param>
+/// <param name="KeyAge">The time since the key file was last modified, or null if the file cannot be read.</param>
+/// <param name="CertificateLeft">The time until the TLS certificate for remote clients or one of its CA certificates expires. Null if remote clients are not served.</param>
+/// <param name="WitnessGranted">Whether the witness grants its votes to this node, or null if no witness is configured.</param>
+/// <param name="StateFreeBytes">Free space on the file system of the state directory, or null if it cannot be determined.</param>
+/// <param name="Cpu">The user and system CPU time of the process.</param>
+/// <param name="ResidentBytes">The resident memory of the process, in bytes.</param>
+/// <param name="StartTime">The start time of the process, in seconds since the Unix epoch.</param>
 internal sealed record ProcessSample(
     ClientReading Clients, IReadOnlyList<(int Id, bool IsActive)> Keys, TimeSpan? KeyAge, TimeSpan? CertificateLeft, bool? WitnessGranted, long? StateFreeBytes, TimeSpan Cpu, long ResidentBytes, double StartTime)
 {
     private static readonly double Started = StartedAt();
 
-    /// <summary>Takes it now.</summary>
+    /// <summary>Samples the current process.</summary>
     public static ProcessSample Take(DaemonCounters counters, string keyFile, string stateDirectory) => new(
         counters.Read(), counters.Keys, AgeOf(keyFile), counters.CertificateLeft(), counters.WitnessGranted(), FreeBytes(stateDirectory), Environment.CpuUsage.TotalTime, Environment.WorkingSet, Started);
 
     private static TimeSpan? AgeOf(string file)
     {
-        var written = File.GetLastWriteTimeUtc(file);   // 1601 where there is no such file
+        var written = File.GetLastWriteTimeUtc(file);   // .NET returns the year 1601 if the file does not exist.
         return written.Year < 1970 ? null : TimeProvider.System.GetUtcNow() - written;
     }
 
-    /// <summary>Room below a directory; 0 also where the disk is read-only after an error, or has no room for another file. Null when it cannot be told.</summary>
+    /// <summary>Returns the free bytes on a directory's file system, or null if they cannot be determined. Returns 0 if the file system is read-only (as after a disk error) or has no free inodes.</summary>
     public static long? FreeBytes(string directory)
     {
         if (Posix.StatFileSystem(directory, out var disk) != 0) return null;
-        var takesFiles = !disk.IsReadOnly && (disk.Files == 0 || disk.FilesLeft > 0);   // some count no files
+        var takesFiles = !disk.IsReadOnly && (disk.Files == 0 || disk.FilesLeft > 0);   // Some file systems do not report inode counts.
         return takesFiles ? (long)(disk.BlocksLeft * disk.BlockBytes) : 0;
     }
 

@@ -3,23 +3,23 @@ using Membership.Links;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>Notes when each resource went to the node that has it: the state itself does not tell. Ring thread only.</summary>
-/// <param name="keeperAnswers">Whether the keeper of this machine does; null: this node has none.</param>
+/// <summary>Tracks when each resource moved to its current owner node, because the failover state does not record that. Use only on the ring thread.</summary>
+/// <param name="keeperAnswers">Returns whether the local keeper (the privileged resource executor) responds, or null if this node has no keeper.</param>
 internal sealed class ResourceMetrics(Func<bool?> keeperAnswers)
 {
     private readonly Dictionary<string, (NodeId Owner, Instant? Since)> _owners = new(StringComparer.Ordinal);
     private FailoverState _state = FailoverState.Unknown;
     private bool _hasDecided;
 
-    /// <summary>The resources changed, or what is known of them.</summary>
+    /// <summary>Records a new failover state and notes which resources changed owner.</summary>
     public void Changed(FailoverState state, Instant now)
     {
         _state = state;
         if (!state.IsPrimary) return;
         foreach (var resource in state.Resources)
         {
-            if (resource.Owner is not { } owner) continue;   // the next owner may be the former one
-            if (!_owners.TryGetValue(resource.Spec.Name, out var known)) _owners[resource.Spec.Name] = (owner, _hasDecided ? now : null);   // who had it before this node came has it since nobody knows when
+            if (resource.Owner is not { } owner) continue;   // Keep the entry: the next owner may be the same node as before.
+            if (!_owners.TryGetValue(resource.Spec.Name, out var known)) _owners[resource.Spec.Name] = (owner, _hasDecided ? now : null);   // The time is unknown for an owner that predates this node's joining.
             else if (known.Owner != owner) _owners[resource.Spec.Name] = (owner, now);
         }
 
@@ -28,17 +28,17 @@ internal sealed class ResourceMetrics(Func<bool?> keeperAnswers)
         foreach (var gone in _owners.Keys.Except(state.Resources.Select(static resource => resource.Spec.Name)).ToList()) _owners.Remove(gone);
     }
 
-    /// <summary>A copy for other threads.</summary>
+    /// <summary>Returns a snapshot that other threads can read.</summary>
     public ResourceReading Read(Instant now) => new(
         _state,
-        [.. _state.Resources.Where(IsDated).Select(resource => (resource.Spec.Name, now - _owners[resource.Spec.Name].Since!.Value))],   // dated, as just seen
+        [.. _state.Resources.Where(IsDated).Select(resource => (resource.Spec.Name, now - _owners[resource.Spec.Name].Since!.Value))],   // The filter guarantees a timestamp.
         keeperAnswers());
 
     private bool IsDated(ResourceStatus resource) => resource.Owner is not null && _owners.TryGetValue(resource.Spec.Name, out var known) && known.Since is not null;
 }
 
-/// <summary>The resources at one moment.</summary>
-/// <param name="State">As this node knows them.</param>
-/// <param name="SinceOwnerChanged">Of those that some node has and that this daemon saw go there.</param>
-/// <param name="KeeperAnswers">Whether the keeper of this machine does; null: this node needs none.</param>
+/// <summary>A snapshot of the resource state for metrics.</summary>
+/// <param name="State">The failover state as this node knows it.</param>
+/// <param name="SinceOwnerChanged">The time since each resource moved to its owner. Lists only resources that have an owner and whose move this daemon observed.</param>
+/// <param name="KeeperAnswers">Whether the local keeper responds, or null if this node needs no keeper.</param>
 internal sealed record ResourceReading(FailoverState State, IReadOnlyList<(string Resource, TimeSpan Since)> SinceOwnerChanged, bool? KeeperAnswers);

@@ -5,46 +5,46 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>Why a regular view came.</summary>
+/// <summary>The reason why a new regular view was installed.</summary>
 internal enum ViewCause
 {
-    /// <summary>Nodes came.</summary>
+    /// <summary>One or more nodes joined.</summary>
     Join,
 
-    /// <summary>Nodes left in order, and none was lost.</summary>
+    /// <summary>Nodes left gracefully, and no node failed.</summary>
     Leave,
 
-    /// <summary>At least one node was lost.</summary>
+    /// <summary>At least one node failed or became unreachable.</summary>
     Crash,
 
-    /// <summary>Sides that had formed rings of their own came together.</summary>
+    /// <summary>Partitions that had formed their own rings merged.</summary>
     Merge,
 
-    /// <summary>The same nodes formed a ring anew.</summary>
+    /// <summary>The ring was re-formed with the same nodes.</summary>
     Config,
 }
 
-/// <summary>Counts what the ring thread sees and the node does not count itself. Ring thread only; nothing here allocates per message.</summary>
-/// <param name="self">This node.</param>
-/// <param name="keeperAnswers">Whether the keeper of this machine does; null: this node has none.</param>
+/// <summary>Collects the ring thread's metrics that the protocol core does not count itself. Use only on the ring thread. Does not allocate per message.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="keeperAnswers">Returns whether the local keeper (the privileged resource executor) responds, or null if this node has no keeper.</param>
 internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null)
 {
-    /// <summary>What is counted about resources.</summary>
+    /// <summary>The metrics about failover resources.</summary>
     public ResourceMetrics Resources { get; } = new(keeperAnswers ?? (static () => null));
 
-    /// <summary>What kept the ring thread busy.</summary>
+    /// <summary>The inputs that recently took the most CPU time on the ring thread.</summary>
     public SlowestInputs Inputs { get; } = new();
 
-    /// <summary>Messages of this node under way whose time of acceptance is kept; of older ones no duration is measured. A power of two.</summary>
+    /// <summary>The number of this node's in-flight messages whose acceptance time is kept. Delivery latency is not measured for older messages. Must be a power of two.</summary>
     public const int AcceptedMax = 16_384;
 
-    /// <summary>Highest health score.</summary>
+    /// <summary>The upper bound of the health score, which rises by one with each stall of the ring thread.</summary>
     public const int HealthScoreMax = 8;
 
-    /// <summary>The health score falls by one after each such time without a stall.</summary>
+    /// <summary>The health score drops by one after each interval of this length without a stall.</summary>
     private static readonly TimeSpan HealthForgets = TimeSpan.FromSeconds(30);
 
-    /// <summary>A node that said goodbye may be left out of the view this long afterwards and still counts as having left.</summary>
+    /// <summary>A node that drops out of the view within this time after announcing its departure counts as a graceful leave, not a crash.</summary>
     private static readonly TimeSpan GoodbyeKept = TimeSpan.FromSeconds(10);
 
     private readonly long[] _acceptedAt = new long[AcceptedMax];
@@ -69,14 +69,14 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
     private int _healthScore;
     private Instant _healthAt;
 
-    /// <summary>The node took a message of a client.</summary>
+    /// <summary>Records the time at which the node accepted a client message for sending.</summary>
     public void Accepted(ulong counter, Instant now)
     {
         _acceptedAt[counter & (AcceptedMax - 1)] = now.Nanoseconds;
         _lastAccepted = counter;
     }
 
-    /// <summary>A message of a client was delivered.</summary>
+    /// <summary>Counts a delivered client message and, if this node sent it, records its delivery latency.</summary>
     public void Delivered(in Delivery delivery, bool isOwn, Instant now)
     {
         var level = (int)delivery.Level;
@@ -86,10 +86,10 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         if (_lastAccepted - delivery.Counter < AcceptedMax) _delivery[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (AcceptedMax - 1)]);
     }
 
-    /// <summary>A visit of the token, from its arrival until it was passed on or held.</summary>
-    /// <param name="duration">This node's own time.</param>
-    /// <param name="rotations">How many rotations were measured so far.</param>
-    /// <param name="rotationNanoseconds">The last of them.</param>
+    /// <summary>Records one token visit, which lasts from the token's arrival until it is forwarded or held.</summary>
+    /// <param name="duration">The time that this node spent processing the token.</param>
+    /// <param name="rotations">The number of token rotations measured so far.</param>
+    /// <param name="rotationNanoseconds">The duration of the most recent rotation.</param>
     public void TokenVisit(TimeSpan duration, long rotations, long rotationNanoseconds)
     {
         _visit.Add(duration);
@@ -98,7 +98,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         _rotation.Add(rotationNanoseconds);
     }
 
-    /// <summary>A view was installed.</summary>
+    /// <summary>Records the duration and cause of a view change. Ignores transitional views.</summary>
     public void ViewInstalled(View view, Instant now)
     {
         if (view.Transitional) return;
@@ -108,7 +108,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         _view = view;
     }
 
-    /// <summary>The node reports something.</summary>
+    /// <summary>Updates the metrics from a node event: the start of a view change, a stall or a peer's graceful leave.</summary>
     public void Fact(NodeFact fact, Instant now)
     {
         switch (fact)
@@ -128,10 +128,10 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         }
     }
 
-    /// <summary>The ring thread stands back for clients that cannot keep up.</summary>
+    /// <summary>Adds to the time that the ring thread paused so that slow clients could catch up.</summary>
     public void StoodBack(TimeSpan duration) => _stoodBack += duration;
 
-    /// <summary>The membership of a group changed.</summary>
+    /// <summary>Updates the group and member counts after a group membership change.</summary>
     public void GroupChanged(GroupChange change)
     {
         if (change.Members.Count == 0) _groups.Remove(change.Group);
@@ -140,7 +140,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         for (var at = 0; at < change.Joined.Count; at++)
         {
             var node = change.Joined[at].Node;
-            var isItsFirst = at == 0 || change.Joined[at - 1].Node != node;   // members are ascending by node
+            var isItsFirst = at == 0 || change.Joined[at - 1].Node != node;   // Members are sorted by node id.
             if (isItsFirst && MembersOf(node, change.Members) == MembersOf(node, change.Joined)) _groupsOfNodes[node] = GroupsOf(node) + 1;
         }
         for (var at = 0; at < change.Left.Count; at++)
@@ -151,15 +151,15 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
         }
     }
 
-    /// <summary>Since the ring thread was last not scheduled for a while; null: it always was.</summary>
+    /// <summary>Returns the time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? SinceStall(Instant now) => _lastStall is { } stall ? now - stall : null;
 
-    /// <summary>Groups with at least one member on a node.</summary>
+    /// <summary>Returns the number of groups that have at least one member on the given node.</summary>
     public int GroupsOf(NodeId node) => _groupsOfNodes.GetValueOrDefault(node);
 
-    /// <summary>A copy for other threads.</summary>
-    /// <param name="now">The present.</param>
-    /// <param name="groupsShown">Groups whose members are counted by name.</param>
+    /// <summary>Returns a snapshot that other threads can read.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="groupsShown">The groups whose member counts are exported individually, by group name.</param>
     public RingReading Read(Instant now, IReadOnlyList<string> groupsShown) => new(
         [.. _delivered], [.. _sent], [.. _views], [_delivery[0].Read(), _delivery[1].Read()],
         _rotation.Read(), _visit.Read(), _viewChange.Read(), _stall.Read(),
@@ -178,7 +178,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
 
     private int HealthScore(Instant now) => Math.Max(0, _healthScore - (int)((now - _healthAt) / HealthForgets));
 
-    // A node lost outweighs nodes that come. A joiner that was no ring of its own has no past; one with members of another ring beside it has.
+    // A lost node takes precedence over joining nodes. A single joiner counts as a join. Several nodes that join a multi-node view at once are taken to come from another ring, which counts as a merge.
     private ViewCause CauseOf(View before, View view, Instant now)
     {
         var lost = before.Members.Where(member => !view.Members.Contains(member)).ToList();
@@ -190,7 +190,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? keeperAnswers = null
     private bool SaidGoodbye(NodeId node, Instant now) => _goodbyes.TryGetValue(node, out var at) && now - at < GoodbyeKept;
 }
 
-/// <summary>What <see cref="RingMetrics"/> had counted at one moment; arrays by delivery level and by <see cref="ViewCause"/>.</summary>
+/// <summary>A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by <see cref="ViewCause"/>.</summary>
 internal sealed record RingReading(
     IReadOnlyList<long> Delivered,
     IReadOnlyList<long> Sent,

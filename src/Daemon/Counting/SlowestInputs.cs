@@ -2,8 +2,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Counting;
 
-/// <summary>The slowest input of each kind within the last two minutes. Whoever reads takes nothing away from others who do.</summary>
-/// <remarks>Ring thread only.</remarks>
+/// <summary>Tracks the highest CPU time that the ring thread spent on each kind of input in the last two minutes. Reading does not reset the values, so several scrapers can share them.</summary>
+/// <remarks>Use only on the ring thread.</remarks>
 internal sealed class SlowestInputs
 {
     private static readonly TimeSpan Turn = TimeSpan.FromMinutes(1);
@@ -12,14 +12,14 @@ internal sealed class SlowestInputs
     private Dictionary<string, TimeSpan> _now = [];
     private Instant _since;
 
-    /// <summary>An input took so much processor time.</summary>
+    /// <summary>Records the CPU time that one input of the given kind took.</summary>
     public void Add(string input, TimeSpan processor, Instant now)
     {
         TurnOver(now);
         if (processor > _now.GetValueOrDefault(input)) _now[input] = processor;
     }
 
-    /// <summary>A copy for other threads, by name.</summary>
+    /// <summary>Returns a snapshot for other threads, sorted by input name.</summary>
     public IReadOnlyList<(string Input, TimeSpan Processor)> Read(Instant now)
     {
         TurnOver(now);

@@ -3,29 +3,29 @@ using Membership.Daemon.Streams;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>The sessions and watches under way; looks after those whose clients do not read. Any thread.</summary>
+/// <summary>Tracks the open group sessions and watches, and disconnects clients that stop reading. Thread-safe.</summary>
 internal sealed class ClientTable
 {
-    /// <summary>How often it is looked; with <see cref="GroupSession.StallMax"/> a client is cut off within 5 s.</summary>
+    /// <summary>The interval between stall checks. Together with <see cref="GroupSession.StallMax"/>, it disconnects a stalled client within 5 s.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<IStallable, bool> _streams = new();
     private uint _lastId;
 
-    /// <summary>Bytes not given to clients yet, all together.</summary>
+    /// <summary>The total number of event bytes that have not been sent to clients yet.</summary>
     public long UnreadBytes => _streams.Sum(static pair => pair.Key.UnreadBytes);
 
-    /// <summary>A number no session of this boot has had.</summary>
+    /// <summary>Returns a session id that is unique within this run of the daemon.</summary>
     public uint NextId() => Interlocked.Increment(ref _lastId);
 
-    /// <summary>Looks after a session or watch until the result is disposed.</summary>
+    /// <summary>Monitors a session or watch for stalls until the returned registration is disposed.</summary>
     public IDisposable Add(IStallable stream)
     {
         _streams[stream] = true;
         return new Listed(this, stream);
     }
 
-    /// <summary>Cuts off those whose clients do not read, until cancelled.</summary>
+    /// <summary>Periodically disconnects clients that have stopped reading. Runs until cancelled.</summary>
     public async Task WatchStallsAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Pace, time);
@@ -38,7 +38,7 @@ internal sealed class ClientTable
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 

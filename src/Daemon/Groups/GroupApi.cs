@@ -12,18 +12,18 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>GroupService of proto/membership/v1/group.proto: sessions of closed process groups, and a look at them from outside.</summary>
-/// <remarks>Streams end with UNAVAILABLE when the daemon stops; sessions do so by themselves, after their last receipt.</remarks>
+/// <summary>Implements GroupService (proto/membership/v1/group.proto): sessions for members of closed process groups, and listing and watching for non-members.</summary>
+/// <remarks>Streams end with UNAVAILABLE when the daemon stops. A session ends on its own, after it has written its last receipt.</remarks>
 [BindServiceMethod(typeof(GroupApiBinding), nameof(GroupApiBinding.BindService))]
 internal sealed class GroupApi(GroupServices services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IAbility
 {
-    /// <summary>Sessions open at a time.</summary>
+    /// <summary>The maximum number of concurrent group sessions.</summary>
     public const int SessionsMax = 1024;
 
-    /// <summary>Watches open at a time.</summary>
+    /// <summary>The maximum number of concurrent group watches.</summary>
     public const int WatchesMax = 256;
 
-    /// <summary>A client that was cut off has this long to read why.</summary>
+    /// <summary>The time that a slow client gets to read the reason for its disconnection before its stream is aborted.</summary>
     private static readonly TimeSpan CutGrace = TimeSpan.FromSeconds(5);
 
     private readonly StreamGate _sessions = new(SessionsMax, "groups are used by");
@@ -31,7 +31,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     private readonly ClientTable _table = new();
     private readonly KeptGroups _kept = new(services.Hub, services.Time);
 
-    /// <summary>Sessions under way.</summary>
+    /// <summary>The number of open group sessions.</summary>
     public int SessionCount => _sessions.Count;
 
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
@@ -42,22 +42,22 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
 
     int IAbility.CallsLeft => SessionCount;
 
-    /// <summary>Watches under way.</summary>
+    /// <summary>The number of open group watches.</summary>
     public int WatchCount => _watches.Count;
 
-    /// <summary>True while groups are recorded for clients that were cut off.</summary>
+    /// <summary>True while events of at least one group are still recorded for a disconnected client.</summary>
     public bool KeepsGroups => _kept.Any;
 
-    /// <summary>Sessions and watches for telemetry.</summary>
+    /// <summary>Statistics about group sessions and watches, for telemetry.</summary>
     public ClientsNow Clients => new(SessionCount + WatchCount, _table.UnreadBytes, _sessions.Gone + _watches.Gone, _sessions.Cut + _watches.Cut, services.Cuts.Since);
 
-    /// <summary>Refuses new sessions; ends when those under way have written their last receipt. To be called once <c>leaving</c> has fired and the ring thread has ended.</summary>
+    /// <summary>Rejects new sessions and completes when all open sessions have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
     public Task SessionsEndAsync() => _sessions.CloseAsync(ApiErrors.LeavingSentence);
 
-    /// <summary>Cuts off clients that do not read, and forgets those that did not come back, until cancelled.</summary>
+    /// <summary>Disconnects clients that stop reading, and stops recording groups for clients that do not reconnect in time. Runs until cancelled.</summary>
     public Task WatchStallsAsync(CancellationToken cancellationToken) => Task.WhenAll(_table.WatchStallsAsync(services.Time, cancellationToken), ReleaseKeptAsync(cancellationToken));
 
-    /// <summary>Session, with requests and responses that stay bytes (see <see cref="SessionRequest"/>, <see cref="GroupEncoder"/>).</summary>
+    /// <summary>Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="SessionRequest"/> and <see cref="GroupEncoder"/>).</summary>
     public async Task Session(IAsyncStreamReader<SessionRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         using var open = _sessions.Enter();
@@ -76,10 +76,10 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         {
             groups = await LeaveAllAsync(session);
         }
-        var cutReason = session.CutReason;   // from here on it makes no difference: the session is out of its groups
+        var cutReason = session.CutReason;   // A later disconnect is irrelevant: the session has left its groups.
         if (cutReason is not null)
         {
-            var then = $"It has to open another session and join again, and can read what it missed by watching its groups after the position it was told, for {KeptGroups.KeepFor.TotalSeconds} s";
+            var then = $"The client must open a new session and rejoin. For {KeptGroups.KeepFor.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
             services.Cuts.Add(open, Caller.Of(context).Identity, $"its session {Printable.Value(session.Name)} ({ClientCuts.Name(groups)})", cutReason, then);
             await Task.WhenAny(writing, Task.Delay(CutGrace, services.Time, ends.Token));
         }
@@ -104,13 +104,13 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     {
         var (members, view) = await services.Host.QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken).OrStopped();
         if (members.Count == 0)
-            throw RichError.Of(StatusCode.NotFound, "GROUP_NOT_FOUND", $"nobody is in group {Printable.Value(request.Group)}. See which there are: mbr group list.").ToException();
+            throw RichError.Of(StatusCode.NotFound, "GROUP_NOT_FOUND", $"group {Printable.Value(request.Group)} has no members. List the existing groups with: mbr group list.").ToException();
         var response = new Proto.GetGroupResponse { Group = GroupPage.Describe(request.Group, members, withMembers: true) };
         if (view is not null) response.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         return response;
     }
 
-    /// <summary>WatchGroup, with responses that are bytes already.</summary>
+    /// <summary>Handles the WatchGroup RPC with pre-serialized responses.</summary>
     public async Task WatchGroup(Proto.WatchGroupRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         if (GroupName.Check(request.Group) is { } why) throw ApiErrors.Invalid(GroupRefusal.BadName, why);
@@ -129,7 +129,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         {
             await OnRingThreadAsync(loop =>
             {
-                _kept.Keep(loop, request.Group);   // also for a client whose connection was lost
+                _kept.Keep(loop, request.Group);   // Keep recording, so that a client that lost its connection can resume too.
                 watch.End(loop);
             });
         }
@@ -138,16 +138,16 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
             await writing;
             return;
         }
-        services.Cuts.Add(open, Caller.Of(context).Identity, $"its watch of group {Printable.Text(request.Group)}", cutReason, $"It can watch again after the position it was told, for {KeptGroups.KeepFor.TotalSeconds} s");
+        services.Cuts.Add(open, Caller.Of(context).Identity, $"its watch of group {Printable.Text(request.Group)}", cutReason, $"For {KeptGroups.KeepFor.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
         await Task.WhenAny(writing, Task.Delay(CutGrace, services.Time, ends.Token));
         var isCutShort = !writing.IsCompleted;
         await ends.CancelAsync();
         await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         writing.LogOnFailure("a group watch that was disconnected");
-        if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{cutReason} Watch again after the position of the last event that came.").ToException();
+        if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{cutReason} Restart the watch after the position of the last event received.").ToException();
     }
 
-    // The groups it was in, or had asked to join.
+    // Removes the session from all groups. Returns the groups that it had joined or had asked to join.
     private async Task<IReadOnlyList<string>> LeaveAllAsync(GroupSession session)
     {
         IReadOnlyList<string> groups = [];
@@ -176,11 +176,11 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
-    // Whatever becomes of the call that asks for it.
+    // Runs the action on the ring thread even if the RPC that needs it has been cancelled.
     private async Task OnRingThreadAsync(Action<RingLoop> act)
     {
         try
@@ -189,15 +189,15 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         }
         catch (RingStoppedException)
         {
-            // Its groups ended with the node.
+            // The ring thread has stopped, so the groups no longer exist and need no cleanup.
         }
     }
 }
 
-/// <summary>Binds <see cref="GroupApi"/> as generated code does, but its streams with bytes in place of objects.</summary>
+/// <summary>Binds <see cref="GroupApi"/> like the generated gRPC code, except that the streaming methods use serialized bytes instead of message objects.</summary>
 internal static class GroupApiBinding
 {
-    /// <summary>Found by its name through <see cref="BindServiceMethodAttribute"/>.</summary>
+    /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
     public static void BindService(ServiceBinderBase binder, GroupApi? service) =>
         Proto.GroupService.BindService(new StreamReplacer(binder, service), service);
 

@@ -7,19 +7,19 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Writes group events straight into the bytes of a GroupResponse or WatchGroupResponse (group.proto).</summary>
-/// <remarks>One per stream: it remembers which ring the reader knows. Not thread-safe.</remarks>
-/// <param name="log">Where the events come from.</param>
-/// <param name="hashesOnly">Of a watch without payloads: the first bytes of their SHA-256 instead.</param>
+/// <summary>Serializes group events directly into the wire format of a GroupResponse or WatchGroupResponse (group.proto).</summary>
+/// <remarks>Each stream needs its own encoder, because the encoder remembers which ring id it last sent to the client. Not thread-safe.</remarks>
+/// <param name="log">The log from which events are read.</param>
+/// <param name="hashesOnly">True for a watch without payloads. Each payload is then replaced by the first bytes of its SHA-256 hash.</param>
 internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEncoder(InitialBytes)
 {
-    private const int InitialBytes = 4096;     // most sessions are quiet
+    private const int InitialBytes = 4096;     // Start small, because most sessions have little traffic.
     private const int HashBytes = 8;
 
-    /// <summary>Payload bytes of a run: a client may keep them in one piece, and with one message the memory of all. Longer messages gain little by it.</summary>
+    /// <summary>The maximum payload bytes in a run (consecutive messages that share one header). A client may store a run in one buffer, so retaining one message retains them all. Larger messages gain little from runs.</summary>
     private const int RunBytesMax = 2048;
 
-    /// <summary>Tag and length before each payload that follows.</summary>
+    /// <summary>The maximum size of the protobuf tag and length that precede each additional payload in a run.</summary>
     private const int FollowingBytesMax = 3;
 
     private readonly List<byte[]> _hashes = [];
@@ -28,13 +28,13 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     private (ushort Node, uint Pid, uint Session) _sender;
     private byte[] _senderBytes = [];
 
-    /// <summary>Bytes of events (not of receipts or answers) in the response: what the client's window is measured by.</summary>
+    /// <summary>The bytes of group events in the response, excluding receipts and replies. Only these count against the client's flow-control window.</summary>
     public int EventBytes { get; private set; }
 
-    /// <summary>The client reads runs (OpenSession.runs in group.proto): what small messages have in common is then said once. Set before the first message is sent or joined for.</summary>
+    /// <summary>True if the client accepts runs (OpenSession.runs in group.proto), in which consecutive small messages share one header. Set it before the session joins a group or sends a message.</summary>
     public bool WritesRuns { get; set; }
 
-    /// <summary>Says in a response of a watch which boot of the daemon speaks; no event.</summary>
+    /// <summary>Writes the daemon's incarnation id into a watch response. The field does not count as an event.</summary>
     public void Boot(ulong boot) => Boot(Proto.WatchGroupResponse.BootFieldNumber, boot);
 
     /// <inheritdoc/>
@@ -45,7 +45,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         _hashes.Clear();
     }
 
-    /// <summary>Ends a response of a watch without payloads.</summary>
+    /// <summary>Completes the response of a watch without payloads by appending the payload hashes.</summary>
     public void AppendHashes()
     {
         foreach (var hash in _hashes)
@@ -55,7 +55,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         }
     }
 
-    /// <summary>Adds the event a reader just found; false when it, or what belongs to it, is overwritten: then the reader has not taken it.</summary>
+    /// <summary>Adds the event that the reader just returned. Returns false and leaves the event unconsumed if its record, payload or ring id has been overwritten.</summary>
     public bool TryAdd(GroupReader reader, in GroupRecord record, long offset, Subscription subscription)
     {
         var isAdded = log.TryPayload(offset, record.Prefix, out var payload)
@@ -64,7 +64,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         return isAdded;
     }
 
-    /// <summary>Adds receipts, as many as there are and fit; false when there was none.</summary>
+    /// <summary>Adds as many available receipts as fit into the response. Returns false if it added none.</summary>
     public bool AddReceipts(ReceiptWindow window)
     {
         (Opened Event, Opened Receipts)? begun = null;
@@ -86,7 +86,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         return true;
     }
 
-    /// <summary>Adds an event that stands in no order: an answer, a refusal, the end.</summary>
+    /// <summary>Adds an event that is not part of the total order, such as a reply, a rejection or the final disconnect event.</summary>
     public void Add(Proto.GroupEvent happened)
     {
         var size = happened.CalculateSize();
@@ -123,7 +123,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         return true;
     }
 
-    // What turns out to be overwritten is left to the reader, which finds that out for itself.
+    // Appends the following messages of the same run. Stops at an overwritten record, which the reader detects on its next read.
     private void AddFollowing(GroupReader reader, in GroupRecord first)
     {
         var room = RunBytesMax - first.Prefix.Size;
@@ -143,7 +143,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         }
     }
 
-    // What the log holds are the fields behind handle and group already.
+    // The log record already holds the serialized GroupMembership fields that come after handle and group.
     private bool TryMembership(in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
     {
         var name = subscription.IsNamed ? [] : Encoding.UTF8.GetBytes(subscription.Name);
@@ -176,7 +176,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
         return false;
     }
 
-    // Messages of one sender mostly follow each other.
+    // Caches the last serialized sender, because consecutive messages usually have the same sender.
     private byte[] Sender(in GroupRecord record)
     {
         var sender = (record.Sender, record.Pid, record.Session);

@@ -5,10 +5,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Knows who at this daemon reads which group, and puts what the node reports about those groups into the log. Ring thread only.</summary>
+/// <summary>Tracks which local clients read which group, and appends the events of those groups to the group log. Use only on the ring thread.</summary>
 /// <remarks>
-/// A message costs one look-up of its group, whoever reads it; readers are marked once a batch, those of the groups in the batch only. A group is recorded while
-/// it has a reader here, or is kept for one that was cut off; it is known from which position on, so that a watch that resumes has no gap.
+/// Each message costs one group lookup, regardless of the number of readers. Readers are marked once per batch, and only if one of their groups is in the batch. A group is recorded while it has a local reader or is retained for a disconnected client. The position at which recording began is tracked, so that a resumed watch never has an undetected gap.
 /// </remarks>
 internal sealed class GroupHub(NodeId self, GroupLog log)
 {
@@ -19,10 +18,10 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
     private Entry? _lastUsed;
     private uint _numbers;
 
-    /// <summary>True while a session is in a group, or has asked to be.</summary>
+    /// <summary>Returns true if the session is a member of the group or has a pending join.</summary>
     public bool IsIn(uint session, string group) => _sessions.TryGetValue(session, out var list) && list.Exists(subscription => subscription.Name == group);
 
-    /// <summary>A session is about to ask to join a group: events of the join may come before the answer.</summary>
+    /// <summary>Registers a subscription before the session's join is submitted, because the join's events may arrive before the join call returns.</summary>
     public Subscription Expect(uint session, GroupReader reader, string group, uint handle, bool withoutOwn)
     {
         var entry = EntryOf(group);
@@ -33,7 +32,7 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         return subscription;
     }
 
-    /// <summary>The answer to the join.</summary>
+    /// <summary>Activates a pending subscription if the join was accepted, and removes it otherwise.</summary>
     public void Answered(uint session, Subscription subscription, JoinResult result)
     {
         if (result.Status == GroupStatus.Accepted)
@@ -45,17 +44,17 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         Forget(session, subscription);
     }
 
-    /// <summary>The groups a session is in, or has asked to join.</summary>
+    /// <summary>Returns the groups that a session has joined or has asked to join.</summary>
     public IReadOnlyList<string> GroupsOf(uint session) => _sessions.TryGetValue(session, out var list) ? [.. list.Select(static subscription => subscription.Name)] : [];
 
-    /// <summary>A session is gone: nothing is read for it any more.</summary>
+    /// <summary>Removes all subscriptions of a session that has ended.</summary>
     public void EndSession(uint session)
     {
         if (!_sessions.Remove(session, out var list)) return;
         foreach (var subscription in list) RemoveFromEntry(subscription);
     }
 
-    /// <summary>Somebody watches a group from now on.</summary>
+    /// <summary>Starts a watch that receives a group's events from now on.</summary>
     public Subscription Watch(GroupReader reader, string group)
     {
         var entry = EntryOf(group);
@@ -63,37 +62,37 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         return Watch(reader, entry, log.NextPosition - 1, GroupReader.None);
     }
 
-    /// <summary>Somebody watches what follows a position, none above that of the last event; null where something of the group after it is not recorded, or overwritten.</summary>
+    /// <summary>Starts a watch that resumes after a log position, which must not exceed that of the last event. Returns null if later events of the group were not recorded or have been overwritten.</summary>
     public Subscription? WatchAfter(GroupReader reader, string group, long position)
     {
         if (RecordedAfter(group) is not { } recorded || position < recorded) return null;
-        var entry = _entries[group];   // it is recorded
+        var entry = _entries[group];   // The entry exists, because the group is being recorded.
         var offset = position >= entry.Last ? log.EndOffset : log.OffsetAfter(position);
         return offset is { } from ? Watch(reader, entry, position, from) : null;
     }
 
-    /// <summary>Every event of the group after this position went into the log; null while the group is not recorded.</summary>
+    /// <summary>Returns the position after which all events of the group were logged, or null if the group is not being recorded.</summary>
     public long? RecordedAfter(string group) => _entries.TryGetValue(group, out var entry) && entry.IsRecorded ? entry.RecordedAfter : null;
 
-    /// <summary>Records a group on although nobody may read it; false where it is not recorded.</summary>
+    /// <summary>Keeps recording a group even when it has no readers. Returns false if the group is not being recorded.</summary>
     public bool Keep(string group)
     {
         if (RecordedAfter(group) is null) return false;
         return _entries[group].IsKept = true;
     }
 
-    /// <summary>Ends <see cref="Keep"/>.</summary>
+    /// <summary>Ends the retention that <see cref="Keep"/> started for a group.</summary>
     public void Release(string group)
     {
-        var entry = _entries[group];   // it is kept
+        var entry = _entries[group];   // The entry exists, because the group is retained.
         entry.IsKept = false;
         RemoveIfUnused(entry);
     }
 
-    /// <summary>Nobody watches with this one any more.</summary>
+    /// <summary>Removes the subscription of a watch that has ended.</summary>
     public void Unwatch(Subscription subscription) => RemoveFromEntry(subscription);
 
-    /// <summary>The membership of a group changed.</summary>
+    /// <summary>Logs a group membership change, and starts or ends the subscriptions of local sessions that joined or left.</summary>
     public void Changed(GroupChange change, long time)
     {
         if (!_entries.TryGetValue(change.Group, out var entry)) return;
@@ -111,7 +110,7 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         Touch(entry, log.AppendChange(entry.Number, ProtoGroups.Change(change).ToByteArray(), time));
     }
 
-    /// <summary>A message of a group.</summary>
+    /// <summary>Logs a delivered group message if its group is being recorded.</summary>
     public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload, long time)
     {
         var entry = _lastUsed;
@@ -126,8 +125,8 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         Touch(entry, log.Append(message, entry.Number, payload, time));
     }
 
-    /// <summary>Marks the readers of what was added, publishes it and wakes them. Once per batch.</summary>
-    /// <param name="wakes">Who wakes them; null: this call.</param>
+    /// <summary>Marks the readers that have new events, publishes the log and wakes those readers. Called once per batch.</summary>
+    /// <param name="wakes">Collects the wake-ups for this ring loop iteration. If null, this method wakes the readers itself.</param>
     public void BatchEnd(TurnWakes? wakes = null)
     {
         if (_touched.Count == 0) return;
@@ -153,10 +152,10 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         _marked.Clear();
     }
 
-    /// <summary>How hard the ring thread should stand back so that readers can catch up, see <see cref="ReaderPace.Pressure"/>.</summary>
+    /// <summary>Returns how strongly the ring thread should throttle itself so that readers can catch up. See <see cref="ReaderPace.Pressure"/>.</summary>
     public double Pressure(Instant now) => log.Pace.Pressure(now);
 
-    /// <summary>The node has left: nothing follows. After the last <see cref="BatchEnd"/>; ring thread, or any thread after it has ended.</summary>
+    /// <summary>Ends the log and wakes all readers once the node has left the cluster. Call it after the last <see cref="BatchEnd"/>, on the ring thread or after that thread has stopped.</summary>
     public void End()
     {
         log.End();
@@ -169,7 +168,7 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
     private void Begin(Entry entry, uint session)
     {
         var at = entry.Expected.FindIndex(expected => expected.Session == session);
-        if (at < 0) return;   // of a session that has ended meanwhile
+        if (at < 0) return;   // The join belongs to a session that has since ended.
         var subscription = entry.Expected[at].Subscription;
         entry.Expected.RemoveAt(at);
         Record(entry);
@@ -186,7 +185,7 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         return subscription;
     }
 
-    // Before the first reader is there. With a position of its own: a client that read up to the last one, before the group was not recorded, must not go on here.
+    // Call before adding the first reader. The start of recording consumes a log position of its own. Otherwise a client that had read up to the last position before recording stopped could resume and miss the gap.
     private void Record(Entry entry)
     {
         if (!entry.IsRecorded) entry.RecordedAfter = log.Mark();
@@ -204,7 +203,7 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         if (list.Find(own => own.Group == entry.Number && own.HasBegun) is not { } subscription) return;
         subscription.Last = position;
         list.Remove(subscription);
-        entry.ReadersLive--;   // at once: from here on the node reports no more messages where this was the last member
+        entry.ReadersLive--;   // Decrement now: if this was the last local member, the node stops reporting the group's messages.
         entry.HasEnds = true;
     }
 
@@ -249,36 +248,36 @@ internal sealed class GroupHub(NodeId self, GroupLog log)
         return entry;
     }
 
-    /// <summary>A group that somebody here reads, or has asked to join.</summary>
+    /// <summary>The state of a group that a local client reads or has asked to join.</summary>
     private sealed class Entry(uint number, string name)
     {
         public uint Number { get; } = number;
 
         public string Name { get; } = name;
 
-        /// <summary>The name as the node hands it out: one object as long as the group has members.</summary>
+        /// <summary>The string instance that the node uses for the group's name. It stays the same while the group has members, so it can be compared by reference.</summary>
         public string? LastName { get; set; }
 
         public List<(uint Session, Subscription Subscription)> Expected { get; } = [];
 
         public List<Subscription> Readers { get; } = [];
 
-        /// <summary>Readers but for those whose last event has come.</summary>
+        /// <summary>The number of readers, excluding those whose final event is already in the log.</summary>
         public int ReadersLive { get; set; }
 
-        /// <summary>It is recorded for somebody who may come back.</summary>
+        /// <summary>True while the group is recorded for a disconnected client that may resume.</summary>
         public bool IsKept { get; set; }
 
-        /// <summary>Its events go into the log.</summary>
+        /// <summary>True while the group's events are appended to the log.</summary>
         public bool IsRecorded => ReadersLive > 0 || IsKept;
 
-        /// <summary>All its events after this position are in the log, while it is recorded.</summary>
+        /// <summary>While the group is being recorded, all of its events after this position were appended to the log.</summary>
         public long RecordedAfter { get; set; }
 
-        /// <summary>Position of its last event in the log.</summary>
+        /// <summary>The log position of the group's most recent event.</summary>
         public long Last { get; set; }
 
-        /// <summary>Offset of its first record in this batch.</summary>
+        /// <summary>The log offset of the group's first record in the current batch.</summary>
         public long First { get; set; } = long.MaxValue;
 
         public bool HasEnds { get; set; }

@@ -6,28 +6,28 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>The ring that ordered messages and the view they were delivered in.</summary>
-/// <param name="Number">Counts the changes of either.</param>
-/// <param name="RingText">The ring id as text.</param>
-/// <param name="ViewNumber">Sequence of the view's ring.</param>
-/// <param name="First">Position of its first message.</param>
+/// <summary>The ring that ordered a span of logged messages, and the view in which they were delivered.</summary>
+/// <param name="Number">A counter that increases whenever the ring or the view changes.</param>
+/// <param name="RingText">The ring id as ASCII text.</param>
+/// <param name="ViewNumber">The sequence number of the view's ring.</param>
+/// <param name="First">The log position of the first message with this ring and view.</param>
 internal sealed record Era(int Number, byte[] RingText, ulong ViewNumber, long First);
 
-/// <summary>Recent messages and membership events of the groups that somebody at this daemon reads, in their one order.</summary>
-/// <remarks>A <see cref="RecordRing"/>; ring and view are kept apart, because they hardly ever change.</remarks>
-/// <param name="bytes">Size of the ring, a power of two from 256 KiB on.</param>
+/// <summary>Stores, in total order, the recent messages and membership events of the groups that local clients read.</summary>
+/// <remarks>The records are in a <see cref="RecordRing"/>. Ring ids and views are stored separately, because they rarely change.</remarks>
+/// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
 internal sealed class GroupLog(int bytes = RecordRing.DefaultBytes) : RecordRing(bytes, Unsafe.SizeOf<GroupRecord>())
 {
-    /// <summary>Changes of ring or view that can still be told.</summary>
+    /// <summary>The number of recent ring or view changes that are remembered.</summary>
     public const int ErasMax = 1024;
 
     private readonly Era?[] _eras = new Era?[ErasMax];
     private RingId _ring = RingId.None;
     private ulong _view;
     private int _era;
-    private long _oldestEraFirst;   // of messages before it, ring and view can no longer be told
+    private long _oldestEraFirst;   // Ring and view are no longer known for messages before this position.
 
-    /// <summary>Adds a message of a group; returns its offset. Ring thread only.</summary>
+    /// <summary>Appends a group message and returns its log offset. Call only on the ring thread.</summary>
     public long Append(in GroupDelivery message, uint group, ReadOnlySpan<byte> payload, long time)
     {
         var order = message.Order;
@@ -47,7 +47,7 @@ internal sealed class GroupLog(int bytes = RecordRing.DefaultBytes) : RecordRing
         return at;
     }
 
-    /// <summary>Adds a membership event of a group; returns its offset. Ring thread only.</summary>
+    /// <summary>Appends a group membership event and returns its log offset. Call only on the ring thread.</summary>
     public long AppendChange(uint group, ReadOnlySpan<byte> change, long time)
     {
         ref var record = ref Add<GroupRecord>(change, out var at);
@@ -57,16 +57,16 @@ internal sealed class GroupLog(int bytes = RecordRing.DefaultBytes) : RecordRing
         return at;
     }
 
-    /// <summary>Lets readers see what was added; the caller wakes them. Ring thread only.</summary>
+    /// <summary>Makes the appended records visible to readers. The caller must wake the readers. Call only on the ring thread.</summary>
     public void Publish() => MarkPublished();
 
-    /// <summary>Nothing will be added any more. Ring thread, or any thread after it has ended.</summary>
+    /// <summary>Marks the log as complete. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
     public void End() => MarkEnded();
 
-    /// <summary>Offset behind the last record added. Ring thread only.</summary>
+    /// <summary>The offset just past the last appended record. Read only on the ring thread.</summary>
     public long EndOffset => Head;
 
-    /// <summary>The ring and view of a record; null when that was too long ago.</summary>
+    /// <summary>Returns the ring and view that a record refers to by number, or null if that entry has been overwritten.</summary>
     public Era? EraOf(int number)
     {
         var era = Volatile.Read(ref _eras[number % ErasMax]);
@@ -76,11 +76,11 @@ internal sealed class GroupLog(int bytes = RecordRing.DefaultBytes) : RecordRing
     /// <inheritdoc/>
     public override long OldestResumable() => Math.Max(base.OldestResumable(), Volatile.Read(ref _oldestEraFirst) - 1);
 
-    /// <summary>A position that no event has: those before it and those after it are told apart although nothing lies between. Ring thread only.</summary>
+    /// <summary>Consumes a position without writing an event, so that the time before and after this call can be distinguished by position. Call only on the ring thread.</summary>
     public long Mark() => SkipPosition();
 
-    /// <summary>Where the records that follow a position begin, or a few before them; null when some of them can no longer be read. Ring thread only.</summary>
-    /// <param name="position">Not above that of the last record added.</param>
+    /// <summary>Returns an offset at or shortly before the first record after a position, or null if some of the later records are no longer readable. Call only on the ring thread.</summary>
+    /// <param name="position">A log position that does not exceed that of the last appended record.</param>
     public long? OffsetAfter(long position)
     {
         if (position == NextPosition - 1) return EndOffset;
@@ -91,7 +91,7 @@ internal sealed class GroupLog(int bytes = RecordRing.DefaultBytes) : RecordRing
     {
         (_ring, _view) = (ring, view);
         _era++;
-        Volatile.Write(ref _oldestEraFirst, _eras[(_era + 1) % ErasMax]?.First ?? 0);   // before the one before that is overwritten
+        Volatile.Write(ref _oldestEraFirst, _eras[(_era + 1) % ErasMax]?.First ?? 0);   // Publish the new limit before the next line overwrites the oldest entry.
         Volatile.Write(ref _eras[_era % ErasMax], new Era(_era, Encoding.ASCII.GetBytes(ring.ToString()), view, NextPosition));
     }
 }

@@ -4,20 +4,20 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>One page of the list of groups: what fits from a name on. Pure.</summary>
+/// <summary>Builds one page of a ListGroups response, starting after a given group name. Has no side effects.</summary>
 internal sealed class GroupPage
 {
-    /// <summary>Groups in one page.</summary>
+    /// <summary>The maximum number of groups in one page.</summary>
     public const int GroupsMax = 1000;
 
-    /// <summary>Members in one page; the group that exceeds it is its last.</summary>
+    /// <summary>The member limit of one page. The group that reaches the limit is included in full and ends the page.</summary>
     public const int MembersMax = 20_000;
 
     private readonly int _limit;
     private readonly byte[] _after;
     private readonly bool _withMembers;
 
-    /// <param name="request">What is asked for; a limit of 0 or beyond <see cref="GroupsMax"/> is that.</param>
+    /// <param name="request">The list request. A limit of 0, or one above <see cref="GroupsMax"/>, is treated as that maximum.</param>
     public GroupPage(Proto.ListGroupsRequest request)
     {
         _limit = request.Limit == 0 ? GroupsMax : (int)Math.Min(request.Limit, GroupsMax);
@@ -25,9 +25,9 @@ internal sealed class GroupPage
         _withMembers = request.WithMembers;
     }
 
-    /// <summary>Fills it.</summary>
-    /// <param name="names">Of all groups, ascending by bytes.</param>
-    /// <param name="membersOf">Members of a group, ascending.</param>
+    /// <summary>Builds the response with the groups that belong on this page.</summary>
+    /// <param name="names">The names of all groups, in ascending byte order.</param>
+    /// <param name="membersOf">Returns the members of a group in ascending order.</param>
     public Proto.ListGroupsResponse Of(IEnumerable<string> names, Func<string, IReadOnlyList<GroupMember>> membersOf)
     {
         var response = new Proto.ListGroupsResponse();
@@ -47,7 +47,7 @@ internal sealed class GroupPage
         return response;
     }
 
-    /// <summary>A group as the API shows it.</summary>
+    /// <summary>Converts a group to its protobuf message.</summary>
     public static Proto.Group Describe(string name, IReadOnlyList<GroupMember> members, bool withMembers)
     {
         var group = new Proto.Group { Name = name, MemberCount = (uint)members.Count };

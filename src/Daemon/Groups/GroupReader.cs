@@ -3,51 +3,50 @@ using Membership.Daemon.Streams;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>One session's or watch's place in the <see cref="GroupLog"/>: finds the records of its groups and skips the others.</summary>
+/// <summary>The cursor of one session or watch in the <see cref="GroupLog"/>. Returns the records of the subscribed groups and skips all others.</summary>
 /// <remarks>
-/// The ring thread marks a reader with the first record that concerns it, before it publishes; so a reader sleeps through what does not concern it and begins
-/// at what does. Reading is for one task at a time.
+/// Before the ring thread publishes a batch, it marks each affected reader with the offset of the first relevant record. A reader is therefore not woken for other groups and can jump straight to its own records. Only one task may read at a time.
 /// </remarks>
 internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedReader
 {
-    /// <summary>No record waits to be read.</summary>
+    /// <summary>The offset value that means that no record is waiting to be read.</summary>
     public const long None = long.MaxValue;
 
     private readonly Dictionary<uint, List<Subscription>> _subscriptions = [];
     private readonly ConcurrentQueue<Subscription> _added = new();
     private int _marked;
-    private long _pending;      // written by the ring thread while not marked
+    private long _pending;      // Written by the ring thread, and only while the reader is not marked.
     private long _markedUpTo;
-    private long _next = None;  // first record that may concern this reader and has not been read
+    private long _next = None;  // Offset of the first unread record that may be relevant to this reader.
     private long _limit;
-    private long _before;       // position of the event before the one just found
+    private long _before;       // Position of the event before the one that was just returned.
 
-    /// <summary>Raised when there may be something to read.</summary>
+    /// <summary>The signal that is raised when new events may be available.</summary>
     public BatchSignal Signal => signal;
 
-    /// <summary>Position of the last event read; of a watch that has read none, the one it began after.</summary>
+    /// <summary>The position of the last event read. For a watch that has not read an event yet, the position after which it started.</summary>
     public long Position { get; private set; }
 
-    /// <summary>True once what it should read next was overwritten.</summary>
+    /// <summary>True once the writer has overwritten the record that this reader needs next.</summary>
     public bool IsOvertaken { get; private set; }
 
-    /// <summary>Ring thread: the batch being worked on has a record for this reader, first this one.</summary>
+    /// <summary>The offset of the first record for this reader in the current batch. Used only by the ring thread.</summary>
     public long BatchFirst { get; set; } = None;
 
-    /// <summary>Begins after a position, with the records from an offset on (<see cref="None"/>: with those it is marked for). Ring thread, before anybody reads with it.</summary>
+    /// <summary>Positions the reader after a log position, with reading to start at the given offset (or, for <see cref="None"/>, at its first mark). Call it on the ring thread before the first read.</summary>
     public void BeginAfter(long position, long offset)
     {
         Position = position;
         Volatile.Write(ref _next, offset);
     }
 
-    /// <summary>Ring thread: reads this group too from now on.</summary>
+    /// <summary>Adds a group subscription to this reader. Called on the ring thread.</summary>
     public void Add(Subscription subscription) => _added.Enqueue(subscription);
 
-    /// <summary>Ring thread, before it publishes: from <see cref="BatchFirst"/> on there is something for this reader.</summary>
+    /// <summary>Notifies the reader that it has records from <see cref="BatchFirst"/> onward. Called on the ring thread before the log is published.</summary>
     public void Mark(long upTo)
     {
-        Interlocked.Exchange(ref _markedUpTo, upTo);   // before the flag is looked at, while the reader clears the flag before it looks here
+        Interlocked.Exchange(ref _markedUpTo, upTo);   // Written before the flag is read. The reader clears the flag before it reads this, so no mark is lost.
         if (Volatile.Read(ref _marked) == 0)
         {
             _pending = BatchFirst;
@@ -56,7 +55,7 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
         BatchFirst = None;
     }
 
-    /// <summary>Looks at what has been published since.</summary>
+    /// <summary>Picks up the records and subscriptions that were published since the last refresh.</summary>
     public void Refresh()
     {
         _limit = log.Published;
@@ -72,17 +71,17 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
         }
     }
 
-    /// <summary>Bytes of the log from what may concern this reader next up to its end. Any thread; a moment old.</summary>
+    /// <summary>The bytes between this reader's next possibly relevant record and the end of the log. Can be read on any thread and may be slightly stale.</summary>
     public long UnreadBytes => Unread is var next and not None ? Math.Max(0, log.Published - next) : 0;
 
     /// <inheritdoc/>
-    /// <remarks>What a reader that sleeps has been marked with counts, although it does not know of it yet.</remarks>
+    /// <remarks>Includes a mark that the ring thread has set on a sleeping reader and that the reader has not picked up yet.</remarks>
     public long Unread => Volatile.Read(ref _next) is var next && next == None && Volatile.Read(ref _marked) != 0 ? Volatile.Read(ref _pending) : next;
 
-    /// <summary>Finds the next event, up to what the last <see cref="Refresh"/> saw.</summary>
+    /// <summary>Returns the next subscribed event among the records that were published at the last <see cref="Refresh"/>.</summary>
     public ReadResult Next(out GroupRecord record, out long offset, out Subscription subscription)
     {
-        subscription = null!;   // set where an event is found
+        subscription = null!;   // Assigned below if an event is found.
         ReadResult found;
         while ((found = log.Read(ref _next, _limit, out record, out offset)) == ReadResult.Event)
         {
@@ -97,37 +96,37 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
         return found;
     }
 
-    /// <summary>Looks at the next record without taking it. True: it is a message of the same member that stands so many places behind the one just found, in the same frame.</summary>
+    /// <summary>Peeks at the next record. Returns true if it is a message from the same member in the same frame, exactly <paramref name="places"/> positions after <paramref name="first"/>.</summary>
     public bool Follows(in GroupRecord first, int places, out RecordPrefix prefix, out long offset)
     {
         var next = _next;
         var found = log.Read(ref next, _limit, out GroupRecord record, out offset);
         prefix = record.Prefix;
-        // A frame has one sending node and is delivered at one time, and counters rise with its pieces.
+        // Sender node, time and counter need no comparison: a frame has one sender and one delivery time, and its messages have consecutive counters.
         return found == ReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + places && record.Index == first.Index + places
             && record.Seq == first.Seq && record.Era == first.Era && record.Group == first.Group && record.Session == first.Session && record.Level == first.Level;
     }
 
-    /// <summary>Takes the message that <see cref="Follows"/> has found.</summary>
+    /// <summary>Consumes the message that <see cref="Follows"/> found.</summary>
     public void Take(in RecordPrefix record, long offset) => (_next, Position) = (offset + record.RecordBytes, record.Position);
 
-    /// <summary>This session, where <see cref="Subscription.WithoutOwn"/> is to mean something.</summary>
+    /// <summary>The id of the reader's own session, used to filter messages when <see cref="Subscription.WithoutOwn"/> is set.</summary>
     public uint OwnSession { get; init; }
 
-    /// <summary>This node, as <see cref="OwnSession"/>.</summary>
+    /// <summary>The id of the local node. Together with <see cref="OwnSession"/>, it identifies the reader's own messages.</summary>
     public ushort OwnNode { get; init; }
 
-    /// <summary>Does not take the event just found: it is found again.</summary>
+    /// <summary>Rewinds the reader so that the next read returns the same event again.</summary>
     public void PutBack(long offset) => (_next, Position) = (offset, _before);
 
-    /// <summary>What belongs to the event just found is overwritten: it is not taken.</summary>
+    /// <summary>Rewinds the reader and flags it as overrun, because the data of the event just returned has been overwritten.</summary>
     public void Overtaken(long offset)
     {
         PutBack(offset);
         IsOvertaken = true;
     }
 
-    /// <summary>Reads no more of a group after the last event of a membership.</summary>
+    /// <summary>Stops reading a group after the final event of a subscription.</summary>
     public void Remove(Subscription subscription)
     {
         if (!_subscriptions.TryGetValue(subscription.Group, out var list)) return;
@@ -135,7 +134,7 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
         if (list.Count == 0) _subscriptions.Remove(subscription.Group);
     }
 
-    // A session that left and joined again has two for a while; they do not overlap.
+    // A session that left and rejoined a group temporarily has two subscriptions. Their position ranges do not overlap.
     private static Subscription? Find(List<Subscription> list, long position)
     {
         foreach (var subscription in list)

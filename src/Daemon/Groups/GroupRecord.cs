@@ -3,43 +3,43 @@ using Membership.Daemon.Streams;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Header of one record in the group log, 64 bytes.</summary>
+/// <summary>The 64-byte header of one record in the group log.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 8)]
 internal struct GroupRecord
 {
-    /// <summary>Length, payload bytes and position.</summary>
+    /// <summary>The record length, payload size and log position.</summary>
     public RecordPrefix Prefix;
 
-    /// <summary>CLOCK_MONOTONIC, nanoseconds.</summary>
+    /// <summary>The time of the event, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long Time;
 
-    /// <summary>Number of the frame.</summary>
+    /// <summary>The sequence number of the Totem frame that carried the message.</summary>
     public ulong Seq;
 
-    /// <summary>The sending daemon's count.</summary>
+    /// <summary>The message's number in the sending daemon's message counter.</summary>
     public ulong Counter;
 
-    /// <summary>The daemon's number of the group.</summary>
+    /// <summary>The number that the local daemon assigned to the group.</summary>
     public uint Group;
 
-    /// <summary>Process of the sender.</summary>
+    /// <summary>The process id of the sender.</summary>
     public uint Pid;
 
-    /// <summary>Session of the sender.</summary>
+    /// <summary>The session id of the sender.</summary>
     public uint Session;
 
-    /// <summary>Place in the frame.</summary>
+    /// <summary>The index of the message within its frame.</summary>
     public int Index;
 
-    /// <summary>Ring and view, see <see cref="GroupLog.EraOf"/>.</summary>
+    /// <summary>The number under which the message's ring and view are stored. See <see cref="GroupLog.EraOf"/>.</summary>
     public int Era;
 
-    /// <summary>Node of the sender.</summary>
+    /// <summary>The node id of the sender.</summary>
     public ushort Sender;
 
-    /// <summary>It is a message; otherwise a membership event: the fields of a GroupMembership (group.proto) but handle and group follow the header.</summary>
+    /// <summary>True for a message, false for a membership event. A membership event's header is followed by the serialized GroupMembership fields (group.proto), except handle and group.</summary>
     public bool IsMessage;
 
-    /// <summary>Guarantee asked for.</summary>
+    /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>
     public byte Level;
 }

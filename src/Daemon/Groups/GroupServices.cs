@@ -5,21 +5,21 @@ using Membership.Links;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>What all sessions of the daemon share.</summary>
-/// <param name="Self">This node.</param>
-/// <param name="Boot">Short boot id.</param>
-/// <param name="Host">The ring thread.</param>
-/// <param name="Hub">Who reads which group; only to be touched on the ring thread.</param>
-/// <param name="Log">Recent events.</param>
-/// <param name="Receipts">Who waits for which message; only to be touched on the ring thread.</param>
-/// <param name="MessageBytesMax">Longest message.</param>
-/// <param name="Time">Measures how long clients take.</param>
-/// <param name="Cuts">Told of clients that are cut off.</param>
+/// <summary>The dependencies that all group sessions and watches of the daemon share.</summary>
+/// <param name="Self">The id of the local node.</param>
+/// <param name="Boot">The short incarnation id, which identifies this run of the daemon.</param>
+/// <param name="Host">The interface to the ring thread.</param>
+/// <param name="Hub">Tracks which client reads which group. Use only on the ring thread.</param>
+/// <param name="Log">The log of recent group events.</param>
+/// <param name="Receipts">Tracks which stream awaits the receipt of which message. Use only on the ring thread.</param>
+/// <param name="MessageBytesMax">The maximum message size in bytes.</param>
+/// <param name="Time">The clock for client timeouts.</param>
+/// <param name="Cuts">Logs the clients that are disconnected for reading too slowly.</param>
 internal sealed record GroupServices(NodeId Self, ulong Boot, RingHost Host, GroupHub Hub, GroupLog Log, ReceiptTable Receipts, int MessageBytesMax, TimeProvider Time, ClientCuts Cuts)
 {
-    /// <summary>Where clients of this machine find a faster way than their stream; null: there is none.</summary>
+    /// <summary>Offers local clients a fast-path Unix socket in place of their gRPC stream. Null if the fast path is unavailable.</summary>
     public ILanes? Lanes { get; init; }
 
-    /// <summary>CLOCK_MONOTONIC, nanoseconds.</summary>
+    /// <summary>The current time in CLOCK_MONOTONIC nanoseconds.</summary>
     public long Now => Host.Clock.Absolute(Host.Clock.Now);
 }

@@ -12,19 +12,19 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>What a client asks for, in its order.</summary>
+/// <summary>Handles a group session's requests in the order in which the client sent them.</summary>
 internal sealed partial class GroupSession
 {
-    /// <summary>Longest name of a program, bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a client name, in UTF-8 bytes.</summary>
     public const int ProgramNameBytesMax = 64;
 
-    /// <summary>A client that has not opened its session this long after it called is cut off: until then it occupies a place and says nothing.</summary>
+    /// <summary>The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a session slot indefinitely.</summary>
     public static readonly TimeSpan OpenMax = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<uint, Subscription> _handles = [];
 
-    /// <summary>Reads requests until the client ends them.</summary>
-    /// <exception cref="RpcException">The first request is not the right one or comes too late, or the node leaves.</exception>
+    /// <summary>Reads and handles requests until the client closes its request stream.</summary>
+    /// <exception cref="RpcException">The first request is not OpenSession or arrives too late, or the node is leaving the cluster.</exception>
     public async Task ReadAllAsync(IAsyncStreamReader<SessionRequest> requests, CancellationToken cancellationToken, CancellationToken leaving)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leaving);
@@ -39,12 +39,12 @@ internal sealed partial class GroupSession
                 _signal.IsLight = () => _reader.UnreadBytes <= LaneOffer.SmallBytes;
                 next = requests.MoveNext(either.Token);
             }
-            else _offer?.Dispose();   // it goes on as it began
+            else _offer?.Dispose();   // The client did not take the fast path and stays on the gRPC stream.
             for (; await next; next = requests.MoveNext(either.Token)) await HandleAsync(requests.Current, either.Token);
         }
         catch (Exception ends) when ((ends is OperationCanceledException && leaving.IsCancellationRequested) || ends is RingStoppedException)
         {
-            throw ApiErrors.Leaving(ApiErrors.LeavingSentence);   // told after the receipts of everything that was taken
+            throw ApiErrors.Leaving(ApiErrors.LeavingSentence);   // The client gets this error after the receipts of all accepted messages.
         }
         finally
         {
@@ -65,7 +65,7 @@ internal sealed partial class GroupSession
             throw RichError.Of(
                 StatusCode.DeadlineExceeded,
                 "NOT_OPENED_IN_TIME",
-                $"the session was not opened within {OpenMax.TotalSeconds} s. Send OpenSession as soon as the call has begun.",
+                $"the session was not opened within {OpenMax.TotalSeconds} s. Send OpenSession immediately after starting the call.",
                 ("limit_ms", OpenMax.TotalMilliseconds.ToString(CultureInfo.InvariantCulture))).ToException();
         }
     }
@@ -74,11 +74,11 @@ internal sealed partial class GroupSession
     {
         first.Send?.Dispose();
         if (first.Message is not { RequestCase: Proto.GroupRequest.RequestOneofCase.Open } request)
-            throw ApiErrors.Invalid("NOT_OPENED", $"the first request of a session is {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}, not open. Send OpenSession first.");
+            throw ApiErrors.Invalid("NOT_OPENED", $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
         if (Encoding.UTF8.GetByteCount(request.Open.Name) > ProgramNameBytesMax)
-            throw ApiErrors.Invalid("PROGRAM_NAME", $"the program's name is longer than {ProgramNameBytesMax} bytes. Give it a shorter one.");
+            throw ApiErrors.Invalid("PROGRAM_NAME", $"the client name is longer than {ProgramNameBytesMax} bytes. Use a shorter name.");
         Name = Printable.Text(request.Open.Name, ProgramNameBytesMax);
-        // All ones: the stream's own flow control is enough for the client.
+        // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
         else if (request.Open.WindowBytes != 0) Volatile.Write(ref _windowBytes, request.Open.WindowBytes);
         _encoder.WritesRuns = request.Open.Runs;
@@ -108,18 +108,18 @@ internal sealed partial class GroupSession
             case Proto.GroupRequest.RequestOneofCase.Credit: return CreditAsync(request.Credit);
             case Proto.GroupRequest.RequestOneofCase.Join: return JoinAsync(request.Join, cancellationToken);
             case Proto.GroupRequest.RequestOneofCase.Leave: return LeaveAsync(request.Leave, cancellationToken);
-            case Proto.GroupRequest.RequestOneofCase.Open: return RefuseAsync(0, "ALREADY_OPEN", "the session is open already; OpenSession comes once.", cancellationToken);
-            default: return RefuseAsync(0, "UNKNOWN_REQUEST", "this daemon does not know the request: the client is newer.", cancellationToken);
+            case Proto.GroupRequest.RequestOneofCase.Open: return RefuseAsync(0, "ALREADY_OPEN", "the session is already open. Send OpenSession only once.", cancellationToken);
+            default: return RefuseAsync(0, "UNKNOWN_REQUEST", "this daemon does not support the request, because the client is newer than the daemon.", cancellationToken);
         }
     }
 
     private ValueTask CreditAsync(Proto.Credit credit)
     {
-        // More than was sent is no credit for what comes later.
+        // Cap the credit at the bytes sent so far, so that excess credit does not apply to future events.
         var credited = Math.Min(_creditedBytes + (long)Math.Min(credit.Bytes, long.MaxValue / 2), Volatile.Read(ref _sentBytes));
         var isReading = credited > _creditedBytes;
         Volatile.Write(ref _creditedBytes, credited);
-        if (isReading && Volatile.Read(ref _blockedSince) != 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());   // slow, and not stalled; the writer looks again below
+        if (isReading && Volatile.Read(ref _blockedSince) != 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());   // The client is slow but not stalled, so restart the stall timer.
         _signal.Raise();
         return ValueTask.CompletedTask;
     }
@@ -140,10 +140,10 @@ internal sealed partial class GroupSession
         }
     }
 
-    // On the ring thread.
+    // Registers the subscription and submits the join. Runs on the ring thread.
     private (GroupStatus Status, Subscription Subscription) Join(RingLoop loop, Proto.JoinGroup join)
     {
-        if (_services.Hub.IsIn(Id, join.Group)) return (GroupStatus.AlreadyJoined, null!);   // not looked at without a membership
+        if (_services.Hub.IsIn(Id, join.Group)) return (GroupStatus.AlreadyJoined, null!);   // The caller ignores the subscription unless the join is accepted.
         var subscription = _services.Hub.Expect(Id, _reader, join.Group, join.Handle, join.WithoutOwn);
         var result = loop.Node.JoinGroup(loop.Now, Id, Pid, join.Group, loop);
         _services.Hub.Answered(Id, subscription, result);
@@ -157,13 +157,13 @@ internal sealed partial class GroupSession
         {
             subscription.IsLeaving = true;
             _services.Host.WakeForSubmits();
-            await _window.AllAnsweredAsync(cancellationToken);   // what was sent before the leave goes before it
+            await _window.AllAnsweredAsync(cancellationToken);   // Messages sent before the leave must be ordered before it.
             status = await _services.Host.ActAsync(loop => loop.Node.LeaveGroup(loop.Now, subscription.Slot, loop), cancellationToken);
         }
         if (status != GroupStatus.Accepted) await RefuseAsync(leave.Handle, GroupRefusal.Word(status), GroupRefusal.Sentence(status), cancellationToken);
     }
 
-    // The ring thread is woken once a request: woken by the first message it would send that one alone, ahead of the others.
+    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it with the rest.
     private async ValueTask SendAsync(SendBatch send, CancellationToken cancellationToken)
     {
         using var batch = send;
@@ -172,7 +172,7 @@ internal sealed partial class GroupSession
         {
             while (send.TryNext(out var payload))
             {
-                if (_window.IsFull) _services.Host.WakeForSubmits();   // room only comes from what lies there
+                if (_window.IsFull) _services.Host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
                 var tag = await _window.TakeAsync(cancellationToken, send.WithoutReceipts);
                 if (slot == 0) _window.Refuse(tag, ReceiptTable.NotJoined, _services.Now);
                 else if (payload.Length > _services.MessageBytesMax) _window.Refuse(tag, _services.Receipts.TooLarge, _services.Now);

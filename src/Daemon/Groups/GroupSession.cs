@@ -8,20 +8,19 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>One client's session: a task that reads its requests, one that writes its events, and what they share.</summary>
+/// <summary>One client's group session. Holds the state shared by the task that reads its requests and the task that writes its events.</summary>
 /// <remarks>
-/// What a client may occupy is limited on every side: messages without receipt (<see cref="ReceiptWindow.Capacity"/>), answers not read (<see cref="NoticesMax"/>), event bytes
-/// not credited (its window). Events are kept once for all sessions in the <see cref="GroupLog"/>; a client that reads too slowly loses its session, not the daemon its memory.
+/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="NoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
 /// </remarks>
 internal sealed partial class GroupSession : IStallable, IDisposable
 {
-    /// <summary>A client that takes nothing for this long although something waits for it is cut off.</summary>
+    /// <summary>A client is disconnected if it reads nothing for this long while events are pending.</summary>
     public static readonly TimeSpan StallMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Answers and refusals the client has not read; beyond it none of its requests is read.</summary>
+    /// <summary>The maximum number of replies and rejections queued for the client. When the queue is full, the session stops reading the client's requests.</summary>
     public const int NoticesMax = 256;
 
-    /// <summary>Event bytes under way without credit unless the client says otherwise.</summary>
+    /// <summary>The default flow-control window: the event bytes that may be sent before the client must grant credit.</summary>
     public const long WindowBytesDefault = 4 * 1024 * 1024;
 
     private readonly Channel<Proto.GroupEvent> _notices = Channel.CreateBounded<Proto.GroupEvent>(new BoundedChannelOptions(NoticesMax)
@@ -39,16 +38,16 @@ internal sealed partial class GroupSession : IStallable, IDisposable
     private readonly GroupEncoder _encoder;
     private readonly UnixPeer? _client;
     private LaneOffer? _offer;
-    private volatile SessionLane<SessionRequest>? _lane;   // the client has taken it: all goes there
+    private volatile SessionLane<SessionRequest>? _lane;   // Set once the client uses the fast path. All traffic then goes through it.
     private long _windowBytes = WindowBytesDefault;
     private long _sentBytes;
     private long _creditedBytes;
     private long _writingSince;
     private long _blockedSince;
 
-    /// <param name="services">What all sessions share.</param>
-    /// <param name="id">Unique at this boot.</param>
-    /// <param name="client">Null: it is remote.</param>
+    /// <param name="services">The dependencies that all sessions share.</param>
+    /// <param name="id">The session id, which is unique within this run of the daemon.</param>
+    /// <param name="client">The credentials of a local client, or null for a remote client.</param>
     public GroupSession(GroupServices services, uint id, UnixPeer? client)
     {
         (_services, Id, _client) = (services, id, client);
@@ -58,25 +57,25 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         _encoder = new GroupEncoder(services.Log, hashesOnly: false);
     }
 
-    /// <summary>Unique at this boot.</summary>
+    /// <summary>The session id, which is unique within this run of the daemon.</summary>
     public uint Id { get; }
 
-    /// <summary>Of the client; 0 when it is remote.</summary>
+    /// <summary>The client's process id, or 0 for a remote client.</summary>
     public uint Pid => (uint)(_client?.ProcessId ?? 0);
 
-    /// <summary>What the program calls itself.</summary>
+    /// <summary>The name that the client gave when it opened the session.</summary>
     public string Name { get; private set; } = "";
 
-    /// <summary>Ends when the session is cut off.</summary>
+    /// <summary>Completes when the daemon disconnects the session for reading too slowly.</summary>
     public Task Cut => _cut.Task;
 
-    /// <summary>Why it was cut off; null while it is not.</summary>
+    /// <summary>The reason why the daemon disconnected the session, or null if it has not.</summary>
     public string? CutReason => _cut.Reason;
 
-    /// <summary>Position of the last event written.</summary>
+    /// <summary>The log position of the last event written to the client.</summary>
     public long Position => _reader.Position;
 
-    /// <summary>Where it is in the log.</summary>
+    /// <summary>The session's cursor in the group log, used for backpressure.</summary>
     public IPacedReader Place => _reader;
 
     /// <inheritdoc/>
@@ -86,11 +85,11 @@ internal sealed partial class GroupSession : IStallable, IDisposable
     public void CheckStall()
     {
         var (writing, blocked) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _blockedSince));
-        if (IsTooLong(writing)) _cut.CutOff(ClientCuts.Stalled("did not read what was sent to it", StallMax));
-        else if (IsTooLong(blocked)) _cut.CutOff(ClientCuts.Stalled(string.Create(CultureInfo.InvariantCulture, $"gave no credit for the {Volatile.Read(ref _windowBytes)} bytes of its window"), StallMax));
+        if (IsTooLong(writing)) _cut.CutOff(ClientCuts.Stalled("did not read from its stream", StallMax));
+        else if (IsTooLong(blocked)) _cut.CutOff(ClientCuts.Stalled(string.Create(CultureInfo.InvariantCulture, $"granted no credit for its flow-control window of {Volatile.Read(ref _windowBytes)} bytes"), StallMax));
     }
 
-    /// <summary>Writes answers, receipts and events until there is nothing more to come, or the session is cut off.</summary>
+    /// <summary>Writes replies, receipts and events until the session ends or the client is disconnected.</summary>
     public async Task WriteAllAsync(IServerStreamWriter<EncodedResponse> stream, CancellationToken cancellationToken)
     {
         try
@@ -99,21 +98,21 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         }
         finally
         {
-            await Task.Yield();   // what follows the end is not for the ring thread, which may have written the last response
+            await Task.Yield();   // The ring thread may have written the last response. Keep the caller's cleanup off that thread.
         }
     }
 
     private async Task WriteUntilLastAsync(IServerStreamWriter<EncodedResponse> stream, CancellationToken cancellationToken)
     {
         var response = new EncodedResponse();
-        var hasWritten = false;   // since it last waited
+        var hasWritten = false;   // Whether a response was written since the last wait.
         while (true)
         {
             var armed = _signal.Arm();
             var isLast = Fill();
             if (!_encoder.IsEmpty)
             {
-                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // the ring thread has time for one
+                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // The ring thread writes at most one response. Continue on the thread pool.
                 hasWritten = true;
                 Volatile.Write(ref _sentBytes, _sentBytes + _encoder.EventBytes);
                 Volatile.Write(ref _writingSince, _services.Time.GetTimestamp());
@@ -134,7 +133,7 @@ internal sealed partial class GroupSession : IStallable, IDisposable
 
     public void Dispose() => _offer?.Dispose();
 
-    // True when the response is the last one.
+    // Fills the next response. Returns true if it is the session's last response.
     private bool Fill()
     {
         while (!_encoder.IsFull && _notices.Reader.TryRead(out var notice)) _encoder.Add(notice);
@@ -143,7 +142,7 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         if (CutReason is { } reason)
         {
             var (resume, missed) = GroupResumption.AfterCut(_services.Log, _reader);
-            var told = string.Create(CultureInfo.InvariantCulture, $"{reason} The session is out of all its groups. {missed} {GroupResumption.SessionGoesOn}");
+            var told = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumption.SessionGoesOn}");
             _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = told } });
             return true;
         }

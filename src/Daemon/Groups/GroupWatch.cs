@@ -9,8 +9,8 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>One client's watch of a group: where it begins, and the task that writes its events.</summary>
-/// <remarks>Events are kept once for all in the <see cref="GroupLog"/>; a client that does not read loses its watch, with a position to resume after.</remarks>
+/// <summary>One client's watch of a group. Determines the start position and writes the group's events to the client.</summary>
+/// <remarks>Events are stored once for all clients in the <see cref="GroupLog"/>. A client that stops reading is disconnected and receives a position at which it can resume.</remarks>
 internal sealed class GroupWatch : IStallable
 {
     private readonly BatchSignal _signal = new();
@@ -22,8 +22,8 @@ internal sealed class GroupWatch : IStallable
     private Subscription? _subscription;
     private long _writingSince;
 
-    /// <param name="services">What all clients share.</param>
-    /// <param name="request">What is watched, and from where on.</param>
+    /// <param name="services">The dependencies that all group clients share.</param>
+    /// <param name="request">The group to watch and the position to start after.</param>
     public GroupWatch(GroupServices services, Proto.WatchGroupRequest request)
     {
         (_services, _request) = (services, request);
@@ -32,13 +32,13 @@ internal sealed class GroupWatch : IStallable
         _encoder = new GroupEncoder(services.Log, hashesOnly: !request.Payloads);
     }
 
-    /// <summary>Ends when the client is cut off.</summary>
+    /// <summary>Completes when the daemon disconnects the client for reading too slowly.</summary>
     public Task Cut => _cut.Task;
 
-    /// <summary>Why it was cut off; null while it is not.</summary>
+    /// <summary>The reason why the daemon disconnected the client, or null if it has not.</summary>
     public string? CutReason => _cut.Reason;
 
-    /// <summary>Where it is in the log.</summary>
+    /// <summary>The watch's cursor in the group log, used for backpressure.</summary>
     public IPacedReader Place => _reader;
 
     /// <inheritdoc/>
@@ -48,17 +48,17 @@ internal sealed class GroupWatch : IStallable
     public void CheckStall()
     {
         var writing = Volatile.Read(ref _writingSince);
-        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallMax) _cut.CutOff(ClientCuts.Stalled("did not read what was sent to it", GroupSession.StallMax));
+        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallMax) _cut.CutOff(ClientCuts.Stalled("did not read from its stream", GroupSession.StallMax));
     }
 
-    /// <summary>Takes its place in the order.</summary>
-    /// <exception cref="RpcException">It cannot begin where it was asked to, or the node has stopped.</exception>
+    /// <summary>Registers the watch on the ring thread, which fixes its start position in the total order.</summary>
+    /// <exception cref="RpcException">The requested position is unavailable, or the node has stopped.</exception>
     public async Task BeginAsync()
     {
         var boot = ProtoViews.Boot(_services.Boot);
         var isNow = _request.AfterPosition == 0;
         var isElsewhere = !isNow && _request.Boot.Length > 0 && _request.Boot != boot;
-        var begun = await _services.Host.ActAsync(loop => Begin(loop, isElsewhere), CancellationToken.None).OrStopped();   // at once; whatever becomes of the call, what is begun is ended
+        var begun = await _services.Host.ActAsync(loop => Begin(loop, isElsewhere), CancellationToken.None).OrStopped();   // Quick and not cancellable, so that a registered watch is always unregistered.
         if (_subscription is null) throw GroupResumption.Refusal(_services.Log, _request, boot, begun.LastPosition, begun.RecordedAfter);
         _encoder.Boot(_services.Boot);
         if (!isNow) return;
@@ -68,14 +68,14 @@ internal sealed class GroupWatch : IStallable
         _encoder.Add(new Proto.GroupEvent { Position = (ulong)begun.LastPosition, TNs = _services.Now, Membership = now });
     }
 
-    /// <summary>Gives its place up. Ring thread.</summary>
+    /// <summary>Unregisters the watch. Called on the ring thread.</summary>
     public void End(RingLoop loop)
     {
-        _services.Hub.Unwatch(_subscription!);   // it has begun
+        _services.Hub.Unwatch(_subscription!);   // Not null, because the watch was registered.
         loop.Node.UnwatchGroup(_request.Group);
     }
 
-    /// <summary>Writes events until the client is cut off.</summary>
+    /// <summary>Writes events until the client is disconnected.</summary>
     /// <exception cref="RpcException">The daemon has left the cluster.</exception>
     public async Task WriteAllAsync(IServerStreamWriter<EncodedResponse> stream, CancellationToken cancellationToken)
     {
@@ -93,13 +93,13 @@ internal sealed class GroupWatch : IStallable
                 Volatile.Write(ref _writingSince, 0);
                 _encoder.Clear();
             }
-            else if (_services.Log.HasEnded) throw ApiErrors.Stopped("the daemon has left the cluster and stops");
+            else if (_services.Log.HasEnded) throw ApiErrors.Stopped("the daemon has left the cluster and is shutting down");
             else await armed.WaitAsync(cancellationToken);
             if (isLast) return;
         }
     }
 
-    // Ring thread.
+    // Registers the watch if its start position is available. Runs on the ring thread.
     private Beginning Begin(RingLoop loop, bool isElsewhere)
     {
         var (hub, node, after) = (_services.Hub, loop.Node, _request.AfterPosition);
@@ -109,13 +109,13 @@ internal sealed class GroupWatch : IStallable
         return new Beginning(_services.Log.NextPosition - 1, hub.RecordedAfter(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
     }
 
-    // True when the response is the last one.
+    // Fills the next response. Returns true if it is the watch's last response.
     private bool Fill()
     {
         if (CutReason is null) AddEvents();
         if (CutReason is not { } reason) return false;
         var (resume, missed) = GroupResumption.AfterCut(_services.Log, _reader);
-        var told = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Watch again with after_position {resume}.");
+        var told = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Restart the watch with after_position {resume}.");
         _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = told } });
         return true;
     }

@@ -2,26 +2,26 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Groups that are recorded for a while after a client was cut off from them, so that it finds what it missed when it comes back.</summary>
-/// <remarks>Ring thread only, but for <see cref="Any"/>. Beyond <see cref="Max"/> those of the earliest cuts go first.</remarks>
+/// <summary>Keeps recording a group for a while after a client was disconnected from it, so that the client can read the missed events when it reconnects.</summary>
+/// <remarks>Use only on the ring thread, except for <see cref="Any"/>. If more than <see cref="Max"/> groups are retained, the oldest is released first.</remarks>
 internal sealed class KeptGroups(GroupHub hub, TimeProvider time)
 {
-    /// <summary>So long after a client was cut off.</summary>
+    /// <summary>How long a group stays recorded after a client was disconnected from it.</summary>
     public static readonly TimeSpan KeepFor = TimeSpan.FromSeconds(30);
 
-    /// <summary>How often it is looked for what was kept long enough.</summary>
+    /// <summary>The interval between checks for groups whose retention period has expired.</summary>
     public static readonly TimeSpan ReleasePace = TimeSpan.FromSeconds(1);
 
-    /// <summary>Groups kept at a time.</summary>
+    /// <summary>The maximum number of groups that are retained at the same time.</summary>
     public const int Max = 256;
 
-    private readonly List<(string Group, long Since)> _kept = [];   // by age
+    private readonly List<(string Group, long Since)> _kept = [];   // Oldest first.
     private int _count;
 
-    /// <summary>True while there is something to release. Any thread.</summary>
+    /// <summary>True while at least one group is retained. Can be read on any thread.</summary>
     public bool Any => Volatile.Read(ref _count) > 0;
 
-    /// <summary>A client is cut off from a group, and reads it until now.</summary>
+    /// <summary>Starts or restarts the retention period of a group. Call it while the disconnected client is still subscribed.</summary>
     public void Keep(RingLoop loop, string group)
     {
         if (!hub.Keep(group)) return;
@@ -33,7 +33,7 @@ internal sealed class KeptGroups(GroupHub hub, TimeProvider time)
         Volatile.Write(ref _count, _kept.Count);
     }
 
-    /// <summary>Releases what was kept long enough.</summary>
+    /// <summary>Stops recording the groups whose retention period has expired.</summary>
     public void ReleaseDue(RingLoop loop)
     {
         var due = _kept.FindIndex(kept => time.GetElapsedTime(kept.Since) < KeepFor);

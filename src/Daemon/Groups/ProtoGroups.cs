@@ -4,13 +4,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Groups as the API shows them.</summary>
+/// <summary>Converts process group types to their protobuf messages.</summary>
 internal static class ProtoGroups
 {
-    /// <summary>A member.</summary>
+    /// <summary>Converts a group member to its protobuf message.</summary>
     public static Proto.GroupMember Member(GroupMember member) => new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
 
-    /// <summary>A change, without the handle and the name of its group: those are the reader's.</summary>
+    /// <summary>Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.</summary>
     public static Proto.GroupMembership Change(GroupChange change) => new()
     {
         View = new Proto.View { Id = change.View.ToString(), Number = change.View.Ring.Sequence },
@@ -21,7 +21,7 @@ internal static class ProtoGroups
         Change = change.Change,
     };
 
-    /// <summary>A reason.</summary>
+    /// <summary>Converts the reason for a membership change to its protobuf value.</summary>
     public static Proto.GroupReason Reason(GroupReason reason) => reason switch
     {
         GroupReason.Join => Proto.GroupReason.Join,
@@ -29,6 +29,6 @@ internal static class ProtoGroups
         GroupReason.ProcessDown => Proto.GroupReason.ProcessDown,
         GroupReason.NodeDown => Proto.GroupReason.NodeDown,
         GroupReason.NodeUp => Proto.GroupReason.NodeUp,
-        _ => throw new UnreachableException($"a group changed because of {reason}"),
+        _ => throw new UnreachableException($"unexpected reason for a group membership change: {reason}"),
     };
 }

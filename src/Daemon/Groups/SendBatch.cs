@@ -9,17 +9,17 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>The payloads of one SendToGroup in one rented block, which goes back when the ring thread has taken the last of them.</summary>
-/// <remarks>Payloads are taken out by one task; the ring thread answers for each that was handed over.</remarks>
+/// <summary>Holds the payloads of one SendToGroup request in a pooled buffer, which is returned after the ring thread has consumed the last payload.</summary>
+/// <remarks>A single task extracts the payloads. The ring thread reports a result for each payload that was submitted to it.</remarks>
 internal sealed class SendBatch : ISubmitSink, IDisposable
 {
-    /// <summary>Larger blocks are left to the garbage collector: kept, they would stay the daemon's memory.</summary>
+    /// <summary>The largest buffer that is rented from the pool. Larger buffers are garbage-collected, because the pool would hold their memory permanently.</summary>
     public const int RentedBytesMax = 1024 * 1024;
 
-    /// <summary>So many messages and bytes may follow one in its place of the ring thread's queue: others still find their turn there soon.</summary>
+    /// <summary>The maximum number of extra messages and bytes that share one entry of the ring thread's queue. The limits keep other clients from waiting long.</summary>
     private const int FollowingMax = 31, FollowingBytesMax = 4096;
 
-    private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // length-delimited
+    private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // Protobuf wire type 2 (length-delimited).
 
     private readonly byte[] _block;
     private readonly int _length;
@@ -29,16 +29,16 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
 
     private SendBatch(byte[] block, int length) => (_block, _length) = (block, length);
 
-    /// <summary>The client's number of the membership.</summary>
+    /// <summary>The client-chosen handle that identifies its group membership.</summary>
     public uint Handle { get; private set; }
 
-    /// <summary>How the messages are delivered.</summary>
+    /// <summary>The delivery guarantee for all messages in the batch.</summary>
     public DeliveryLevel Level { get; private set; } = DeliveryLevel.Agreed;
 
-    /// <summary>Only failures are worth a receipt.</summary>
+    /// <summary>True if the client wants receipts only for messages that fail.</summary>
     public bool WithoutReceipts { get; private set; }
 
-    /// <summary>A request that is one send and nothing else, with fields this daemon knows; null for any other, and for bytes that are no request.</summary>
+    /// <summary>Parses a request that contains exactly one send with only known fields. Returns null for any other request and for malformed bytes.</summary>
     public static SendBatch? TryRead(in ReadOnlySequence<byte> request)
     {
         if (request.IsEmpty || request.FirstSpan[0] != SendTag || request.Length > Array.MaxLength) return null;
@@ -50,14 +50,14 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return null;
     }
 
-    /// <summary>A send that came as an object: one with fields of a later version.</summary>
+    /// <summary>Creates a batch from a fully parsed send. This slow path handles requests with fields from a newer API version.</summary>
     public static SendBatch Of(Proto.SendToGroup send)
     {
         var known = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = send.Handle, Level = send.Level, WithoutReceipts = send.WithoutReceipts, Payloads = { send.Payloads } } };
-        return TryRead(new ReadOnlySequence<byte>(known.ToByteArray()))!;   // written here, with known fields only
+        return TryRead(new ReadOnlySequence<byte>(known.ToByteArray()))!;   // Not null: the request was just built from known fields only.
     }
 
-    /// <summary>The next payload; it stays valid until the ring thread has answered for it, when it is handed over, and until <see cref="Dispose"/> otherwise.</summary>
+    /// <summary>Returns the next payload. A submitted payload stays valid until the ring thread reports its result. Any other payload stays valid until <see cref="Dispose"/>.</summary>
     public bool TryNext(out ReadOnlyMemory<byte> payload)
     {
         var fields = new WireReader(_block.AsSpan(_at, _length - _at));
@@ -72,7 +72,7 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return false;
     }
 
-    /// <summary>The small payloads that come next, at most so many, as <see cref="Submission.Following"/> has them.</summary>
+    /// <summary>Consumes up to <paramref name="max"/> of the next small payloads and returns them in the format of <see cref="Submission.Following"/>.</summary>
     public ReadOnlyMemory<byte> TakeFollowing(int max, out int count)
     {
         var start = _at;
@@ -85,7 +85,7 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return _block.AsMemory(start, _at - start);
     }
 
-    /// <summary>One more submission is about to be handed over, whose answers this window gets.</summary>
+    /// <summary>Adds a buffer reference for a submission that is about to be queued. Returns a sink that forwards the results to the given window.</summary>
     public ISubmitSink HandOver(ReceiptWindow window)
     {
         _window = window;
@@ -93,17 +93,17 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         return this;
     }
 
-    /// <summary>The submission was not taken after all: no answer will come.</summary>
+    /// <summary>Drops the buffer reference of a submission that could not be queued and will therefore get no result.</summary>
     public void TakeBack() => Release();
 
     /// <inheritdoc/>
     public void Submitted(ulong tag, SendResult result, bool isLast)
     {
-        _window!.Submitted(tag, result, isLast);   // set before anything was handed over
+        _window!.Submitted(tag, result, isLast);   // Not null: the window is set before the first submission is queued.
         if (isLast) Release();
     }
 
-    /// <summary>No further payload will be taken out.</summary>
+    /// <summary>Drops the extracting task's buffer reference. No further payload may be extracted.</summary>
     public void Dispose() => Release();
 
     private void Release()
@@ -134,7 +134,7 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
         }
         catch (InvalidDataException)
         {
-            return false;   // the parser of protobuf says what is wrong with it
+            return false;   // The caller falls back to the protobuf parser, which reports the error.
         }
     }
 }

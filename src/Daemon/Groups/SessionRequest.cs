@@ -7,34 +7,34 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>A request of a session as it came: an object of the contract, or the payloads of a send where they lie.</summary>
-/// <remarks>Made into objects, the payloads of a busy sender would be most of what the daemon allocates, and each collection stops the ring.</remarks>
+/// <summary>A received group session request: either a parsed protobuf message, or a send whose payloads are still serialized.</summary>
+/// <remarks>If payloads were parsed into objects, a busy sender would cause most of the daemon's allocations, and every garbage collection pauses the ring.</remarks>
 internal sealed class SessionRequest
 {
-    /// <summary>Reads requests; never writes one.</summary>
+    /// <summary>The gRPC marshaller for session requests. Supports only deserialization.</summary>
     public static readonly Marshaller<SessionRequest> Marshaller = Marshallers.Create<SessionRequest>(
-        static (_, _) => throw new NotSupportedException("only ever received"),
+        static (_, _) => throw new NotSupportedException("session requests can only be deserialized"),
         static context => Read(context.PayloadAsReadOnlySequence()));
 
-    /// <summary>The same on a lane. A message is with the ring without another thread, and credit is counted without one.</summary>
+    /// <summary>The parser for requests on the local fast-path socket. Sends and credits are handled directly on the ring thread, without a thread switch.</summary>
     public static readonly LaneRequests<SessionRequest> OnLane = new(Read, static request => request.Send is not null || request.Message?.Credit is not null);
 
     private static readonly MessageParser Parser = KnownFields.ParserOf(new Proto.GroupRequest());
 
     private SessionRequest(Proto.GroupRequest? message, SendBatch? send) => (Message, Send) = (message, send);
 
-    /// <summary>Any request but a send that has payloads only.</summary>
+    /// <summary>The parsed request. Null for a plain send, which is in <see cref="Send"/> instead.</summary>
     public Proto.GroupRequest? Message { get; }
 
-    /// <summary>A send; to be disposed of.</summary>
+    /// <summary>The payloads of a send request, or null for other requests. The consumer must dispose the batch.</summary>
     public SendBatch? Send { get; }
 
-    /// <summary>An object of the contract.</summary>
+    /// <summary>Wraps a parsed protobuf request.</summary>
     public static SessionRequest Of(Proto.GroupRequest message) => new(message, null);
 
-    /// <summary>What the bytes say, exactly as a protobuf parser would understand them.</summary>
-    /// <exception cref="InvalidDataException">They are no request.</exception>
-    /// <exception cref="InvalidProtocolBufferException">They are no request.</exception>
+    /// <summary>Parses a serialized request with exactly the same result as the protobuf parser.</summary>
+    /// <exception cref="InvalidDataException">The bytes are not a valid request.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The bytes are not a valid protobuf message.</exception>
     public static SessionRequest Read(in ReadOnlySequence<byte> bytes)
     {
         if (SendBatch.TryRead(bytes) is { } send) return new SessionRequest(null, send);

@@ -1,60 +1,60 @@
 namespace Membership.Daemon.Groups;
 
-/// <summary>One reader's interest in one group, from one place of the order to another: a membership of a session, or a watch.</summary>
+/// <summary>One reader's subscription to one group over a range of log positions. Represents either a session's group membership or a watch.</summary>
 internal sealed class Subscription
 {
     private long _first = long.MaxValue;
     private long _last = long.MaxValue;
 
-    /// <param name="reader">Who reads.</param>
-    /// <param name="group">The daemon's number of the group.</param>
-    /// <param name="name">Of the group.</param>
-    /// <param name="handle">The client's number of the membership; 0 for a watch.</param>
-    /// <param name="withoutOwn">Messages of the reader's own session are left out.</param>
+    /// <param name="reader">The log reader that receives the events.</param>
+    /// <param name="group">The number that the local daemon assigned to the group.</param>
+    /// <param name="name">The name of the group.</param>
+    /// <param name="handle">The client-chosen handle of the membership, or 0 for a watch.</param>
+    /// <param name="withoutOwn">True to skip messages that the reader's own session sent.</param>
     public Subscription(GroupReader reader, uint group, string name, uint handle, bool withoutOwn) =>
         (Reader, Group, Name, Handle, WithoutOwn) = (reader, group, name, handle, withoutOwn);
 
-    /// <summary>Who reads.</summary>
+    /// <summary>The log reader that receives the events.</summary>
     public GroupReader Reader { get; }
 
-    /// <summary>The daemon's number of the group.</summary>
+    /// <summary>The number that the local daemon assigned to the group.</summary>
     public uint Group { get; }
 
-    /// <summary>Of the group.</summary>
+    /// <summary>The name of the group.</summary>
     public string Name { get; }
 
-    /// <summary>The client's number of the membership; 0 for a watch.</summary>
+    /// <summary>The client-chosen handle of the membership, or 0 for a watch.</summary>
     public uint Handle { get; }
 
-    /// <summary>Messages of the reader's own session are left out.</summary>
+    /// <summary>True if messages that the reader's own session sent are skipped.</summary>
     public bool WithoutOwn { get; }
 
-    /// <summary>The membership at the node; set once it is granted.</summary>
+    /// <summary>The slot number by which the node identifies this membership. Set when the join is accepted.</summary>
     public uint Slot { get; set; }
 
-    /// <summary>Position of the first event it gets: that of its own join. Written by the ring thread.</summary>
+    /// <summary>The log position of the subscription's first event, which for a member is its own join. Written by the ring thread.</summary>
     public long First
     {
         get => Volatile.Read(ref _first);
         set => Volatile.Write(ref _first, value);
     }
 
-    /// <summary>Position of the last event it gets: that of its own leave. Written by the ring thread.</summary>
+    /// <summary>The log position of the subscription's last event, which is the member's own leave. Written by the ring thread.</summary>
     public long Last
     {
         get => Volatile.Read(ref _last);
         set => Volatile.Write(ref _last, value);
     }
 
-    /// <summary>Its join has been ordered.</summary>
+    /// <summary>True once the member's join has been delivered in the total order.</summary>
     public bool HasBegun => First != long.MaxValue;
 
-    /// <summary>Its leave has been ordered.</summary>
+    /// <summary>True once the member's leave has been delivered in the total order.</summary>
     public bool IsOver => Last != long.MaxValue;
 
-    /// <summary>The client has asked to leave. The task of its requests only.</summary>
+    /// <summary>True once the client has asked to leave the group. Accessed only by the task that reads the session's requests.</summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>The client has been told the group's name. The task that writes its events only.</summary>
+    /// <summary>True once the group's name has been sent to the client. Accessed only by the task that writes the events.</summary>
     public bool IsNamed { get; set; }
 }

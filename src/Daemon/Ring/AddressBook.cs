@@ -4,12 +4,11 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>By which way each node is reached on one link, and whose address one is, without allocation.</summary>
-/// <remarks>A node that runs is reached where it was last heard, whatever the configuration says meanwhile: its daemon takes up other addresses only when it starts again. Even the link by which it
-/// is reached may be another one here than there, as long as one of the two was started before the links changed.</remarks>
+/// <summary>Maps each node to its route on one link, and source addresses back to nodes. Lookups do not allocate.</summary>
+/// <remarks>A running node is contacted at the address from which it was last heard, even if the configuration has changed, because its daemon applies new addresses only when it restarts. The two ends may even use different link ids for the same path while one of them still runs with the old link configuration.</remarks>
 internal sealed unsafe class AddressBook : IDisposable
 {
-    /// <summary>No peer, or (for an address without its port) more than one.</summary>
+    /// <summary>The position returned when an address belongs to no peer or, in a lookup that ignores the port, to several peers.</summary>
     public const int Nobody = -1;
 
     private const int SlotsPerPeer = 4;
@@ -27,7 +26,7 @@ internal sealed unsafe class AddressBook : IDisposable
         Set(nodes, peers);
     }
 
-    /// <summary>Takes other nodes and addresses. Who was in the book is reached as before, until it is heard elsewhere.</summary>
+    /// <summary>Applies a new set of nodes and addresses. A node that was already known keeps its route until it is heard from another address.</summary>
     public void Set(NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
         var (before, ways) = (_nodes, _ways);
@@ -42,25 +41,25 @@ internal sealed unsafe class AddressBook : IDisposable
         Index();
     }
 
-    /// <summary>Some node is not reached by the way that the configuration says.</summary>
+    /// <summary>True if the current route to at least one node differs from its configured route.</summary>
     public bool HasMoved { get; private set; }
 
-    /// <summary>The address of a position.</summary>
+    /// <summary>The current address of the node at a node table position.</summary>
     public WireAddress this[int position] => _ways[position].Address;
 
-    /// <summary>The way to a position.</summary>
+    /// <summary>Returns the current route to the node at a node table position.</summary>
     public Way WayTo(int position) => _ways[position];
 
-    /// <summary>The way to it by the configuration.</summary>
+    /// <summary>Returns the configured route to the node at a node table position.</summary>
     public Way Configured(int position) => _configured[position];
 
-    /// <summary>The address of a position in the kernel's form; valid until the book is disposed.</summary>
+    /// <summary>Returns a pointer to the native sockaddr of the node at a node table position. Valid until this object is disposed.</summary>
     public void* Native(int position) => _native + (position * Libc.AddressBytes);
 
-    /// <summary>The position of a node; false when it is not in the book.</summary>
+    /// <summary>Finds a node's position in the node table. Returns false if the node is unknown.</summary>
     public bool TryPosition(NodeId node, out int position) => _nodes.TryPosition(node, out position);
 
-    /// <summary>Whose address and port this is, or <see cref="Nobody"/>.</summary>
+    /// <summary>Returns the position of the node with this address and port, or <see cref="Nobody"/>.</summary>
     public int Owner(in WireAddress source)
     {
         for (var slot = Hash(source); ; slot = slot + 1 & (_slots.Length - 1))
@@ -70,7 +69,7 @@ internal sealed unsafe class AddressBook : IDisposable
         }
     }
 
-    /// <summary>Whose address this is whatever the port (of a connection's far end); false when it is nobody's. Several owners give <see cref="Nobody"/>.</summary>
+    /// <summary>Finds the node with this IP address, ignoring the port (as needed for an incoming TCP connection). Returns false if no node has it. Sets the position to <see cref="Nobody"/> if several nodes share it.</summary>
     public bool TryOwnerOfAddress(in WireAddress source, out int position)
     {
         position = Nobody;
@@ -86,7 +85,7 @@ internal sealed unsafe class AddressBook : IDisposable
         return owners > 0;
     }
 
-    /// <summary>A node has proved to be reached by this way, and is from now on. Another one that was at that address is where the configuration has it.</summary>
+    /// <summary>Switches a node to a route on which it has authenticated itself. Any other node that used that address reverts to its configured route.</summary>
     public void Move(int position, in Way way)
     {
         for (var other = 0; other < _ways.Length; other++)

@@ -3,12 +3,12 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>CLOCK_BOOTTIME: monotonic, and running while the machine is suspended, so that a lease ends in its sleep.</summary>
+/// <summary>Reads CLOCK_BOOTTIME, a monotonic clock that keeps running while the host is suspended, so that leases also expire during suspend.</summary>
 internal static partial class BootClock
 {
-    private const int ClockBootTime = 7; // time.h
+    private const int ClockBootTime = 7; // Value from time.h.
 
-    /// <summary>The present; comparable within one run of the machine only.</summary>
+    /// <summary>The current time. Values are comparable only until the host reboots.</summary>
     public static Instant Now
     {
         get
@@ -21,7 +21,7 @@ internal static partial class BootClock
     [LibraryImport("libc", SetLastError = true)]
     private static partial int clock_gettime(int clock, out TimeSpec time);
 
-    // struct timespec of 64-bit Linux
+    // The layout of struct timespec on 64-bit Linux.
     [StructLayout(LayoutKind.Sequential)]
     private struct TimeSpec
     {

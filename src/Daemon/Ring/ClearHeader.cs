@@ -3,23 +3,23 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>What a datagram says in clear: docs/protocol/wire.md. Nothing of it is proved before the links have opened the rest.</summary>
-/// <param name="Sender">Who says to have sent it.</param>
-/// <param name="Link">The link, by the sender's file.</param>
-/// <param name="IsGreeting">It is part of a handshake, not of what a known boot says.</param>
+/// <summary>The unencrypted header of a datagram (docs/protocol/wire.md). Its fields are untrusted until the link layer has authenticated the datagram.</summary>
+/// <param name="Sender">The node that claims to have sent the datagram.</param>
+/// <param name="Link">The link id according to the sender's configuration.</param>
+/// <param name="IsGreeting">True for a handshake datagram, false for traffic from an already known incarnation of the peer.</param>
 internal readonly record struct ClearHeader(NodeId Sender, LinkId Link, bool IsGreeting)
 {
     private const int Bytes = 24;
     private const int KeyAt = 2;
     private const int LinkAt = 3;
 
-    /// <summary>Whether it says to be of this link.</summary>
+    /// <summary>Returns true if the datagram's header names the given link.</summary>
     public static bool IsOf(ReadOnlySpan<byte> datagram, LinkId link) => datagram.Length > LinkAt && datagram[LinkAt] == link.Index;
 
-    /// <summary>Number of the key with which a datagram says to be sealed; 0: it is too short for one.</summary>
+    /// <summary>Returns the id of the key with which the datagram claims to be encrypted, or 0 if the datagram is too short.</summary>
     public static byte KeyOf(ReadOnlySpan<byte> datagram) => datagram.Length > KeyAt ? datagram[KeyAt] : (byte)0;
 
-    /// <summary>Reads it; false where there is none.</summary>
+    /// <summary>Parses the header. Returns false if the datagram has no valid header.</summary>
     public static bool TryRead(ReadOnlySpan<byte> datagram, out ClearHeader header)
     {
         header = default;

@@ -2,10 +2,10 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>A client's socket. .NET's own waiting is used only where the client makes no room: from then on it is woken beside the ring thread for each arrival.</summary>
+/// <summary>A local client's non-blocking fast-path socket. Uses .NET's asynchronous I/O only when the send buffer is full, because from then on the runtime also wakes up for every arrival, in addition to the ring thread.</summary>
 internal sealed class ClientSocket : IClientConnection
 {
-    /// <summary>Asked for; most systems give less. A few large messages then wait for nobody.</summary>
+    /// <summary>The requested send buffer size, large enough that a few large messages need not wait. Most systems grant less.</summary>
     private const int SendBytes = 1 << 20;
 
     private readonly Socket _socket;
@@ -37,7 +37,7 @@ internal sealed class ClientSocket : IClientConnection
         {
             SocketError.Success => count,
             SocketError.WouldBlock => 0,
-            _ => throw new IOException($"the client is gone: {error}"),
+            _ => throw new IOException($"the client has disconnected: {error}"),
         };
     }
 
@@ -49,7 +49,7 @@ internal sealed class ClientSocket : IClientConnection
         }
         catch (SocketException gone)
         {
-            throw new IOException($"the client is gone: {gone.SocketErrorCode}", gone);
+            throw new IOException($"the client has disconnected: {gone.SocketErrorCode}", gone);
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class ClientSocket : IClientConnection
 
     public void Dispose()
     {
-        if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;   // its number may be somebody else's by now
+        if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;   // The descriptor number may already have been reused.
         _sockets.Forget(_socket.SafeHandle);
         _socket.Dispose();
     }

@@ -3,25 +3,25 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Sockets of clients that the ring thread listens to itself.</summary>
+/// <summary>The set of local client sockets that the ring thread polls directly.</summary>
 internal sealed class ClientSockets : IDisposable
 {
-    /// <summary>Clients called in one turn; the others are in the next one, so that the token never waits long for them.</summary>
+    /// <summary>The maximum number of clients served per ring loop iteration, so that clients never delay the token for long. The rest are served in the next iteration.</summary>
     private const int CallsPerTurn = 16;
 
     private readonly Epoll _epoll = new(CallsPerTurn);
     private readonly ConcurrentDictionary<long, IRingClient> _awaited = new();
 
-    /// <summary>Can be read from when a client can be called.</summary>
+    /// <summary>The epoll descriptor, which becomes readable when any registered client socket is readable.</summary>
     public int Descriptor => _epoll.Descriptor;
 
-    /// <summary>Calls the client once, as soon as something can be read. Any thread.</summary>
+    /// <summary>Registers a one-shot callback for when the socket becomes readable. Thread-safe.</summary>
     public void Await(SafeHandle socket, IRingClient client)
     {
         try
         {
             var isHeld = false;
-            socket.DangerousAddRef(ref isHeld);   // nobody else can get its number meanwhile
+            socket.DangerousAddRef(ref isHeld);   // Prevents the descriptor number from being reused during this call.
             try
             {
                 var descriptor = (int)socket.DangerousGetHandle();
@@ -35,14 +35,14 @@ internal sealed class ClientSockets : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The session or the ring thread is over, and tells so to whoever waits.
+            // The session or the ring thread has ended. Its own shutdown notifies any waiting task.
         }
     }
 
-    /// <summary>Calls nobody any more for a socket that is about to be closed.</summary>
+    /// <summary>Removes the callback of a socket that is about to be closed.</summary>
     public void Forget(SafeHandle socket) => _awaited.TryRemove(socket.DangerousGetHandle(), out _);
 
-    /// <summary>Calls those that can be read from, as many as one turn allows. Ring thread.</summary>
+    /// <summary>Invokes the callbacks of readable sockets, up to the limit per loop iteration. Called on the ring thread.</summary>
     public void Call()
     {
         foreach (var descriptor in _epoll.Look())

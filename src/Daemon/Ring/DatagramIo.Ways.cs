@@ -2,25 +2,25 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <content>Nodes that are reached by another way than the configuration says: they, or this node, were started with another file.</content>
+/// <content>Handles nodes whose actual route differs from the configured one, because they or this node were started with a different configuration file.</content>
 internal sealed partial class DatagramIo
 {
-    /// <summary>Datagrams by an unexpected way that are opened within a second and prove nothing; the others are refused unread. Whoever sends them at random costs no more.</summary>
+    /// <summary>The maximum number of datagrams per second that may arrive on an unexpected route and fail verification. Further ones are rejected without being decrypted, which bounds the cost of a flood.</summary>
     private const int VainClaimsMax = 200;
 
     private readonly Strangers _strangers = new();
     private Instant _claimsSince;
     private int _vainClaims;
-    private (int Position, LinkId? Link, Way Way) _asker;   // who says to be a node, while he is answered; no link: nobody
+    private (int Position, LinkId? Link, Way Way) _asker;   // The unverified sender whose datagram is being processed. A null link means none.
 
-    /// <summary>See <see cref="IRingPorts.Strangers"/>.</summary>
+    /// <summary>The unconfigured nodes that recently sent handshakes. See <see cref="IRingPorts.Strangers"/>.</summary>
     public IReadOnlyList<NodeId> Strangers => _strangers.At(_now);
 
-    /// <summary>The node that a datagram names may have been reached by another way until now: it was started with another file than this one, or this one than it.</summary>
-    /// <param name="way">How it came.</param>
-    /// <param name="owner">Who is reached at that address.</param>
-    /// <param name="datagram">One.</param>
-    /// <param name="reader">Opens it.</param>
+    /// <summary>Dispatches a datagram that may have arrived on a new route, and updates the sender's route if the datagram is verified. This happens when two nodes were started with different configuration files.</summary>
+    /// <param name="way">The route on which the datagram arrived.</param>
+    /// <param name="owner">The position of the node that is currently known at the source address.</param>
+    /// <param name="datagram">A single received datagram.</param>
+    /// <param name="reader">Authenticates and processes the datagram.</param>
     private void HandOverClaim(in Way way, int owner, ReadOnlySpan<byte> datagram, IDatagramReader reader)
     {
         var hasHeader = ClearHeader.TryRead(datagram, out var header);
@@ -66,7 +66,7 @@ internal sealed partial class DatagramIo
         _sockets[link.Index].Transmit(targets, datagrams, segmentBytes);
     }
 
-    /// <summary>Sends to those who are reached by the socket of another link; the answer is who is left. Greetings also go to where the configuration has a node, and an answer back to where the question came from.</summary>
+    /// <summary>Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to a node's configured address, and a handshake reply goes back to the source of the request.</summary>
     private NodeSet SendElsewhere(LinkId link, AddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         var left = targets;

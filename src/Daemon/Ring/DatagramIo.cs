@@ -2,39 +2,39 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Takes in datagrams on the ring thread. The span is the receive buffer itself.</summary>
+/// <summary>Processes received datagrams on the ring thread. Each span points directly into the receive buffer.</summary>
 internal interface IDatagramReader
 {
-    /// <summary>One datagram. <paramref name="position"/>: table position of the source address's owner, or <see cref="AddressBook.Nobody"/>.</summary>
+    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="AddressBook.Nobody"/>.</summary>
     void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram);
 
-    /// <summary>The node was heard by this link, both ways, until now.</summary>
+    /// <summary>Returns true if the link to the node has been working in both directions until now.</summary>
     bool IsUp(LinkId link, int position) => true;
 
-    /// <summary>One datagram that names a node as its sender and comes by another way than the one by which the node is reached.</summary>
-    /// <param name="link">The link that it names.</param>
-    /// <param name="position">The node.</param>
-    /// <param name="isNew">Its boot is not known yet, and the configuration does not have it at that address.</param>
-    /// <param name="datagram">As it came.</param>
-    /// <returns>True: the node has just made it, and so is reached by that way.</returns>
+    /// <summary>Processes a datagram that claims to be from a node but arrived on a route other than that node's current one.</summary>
+    /// <param name="link">The link that the datagram's header names.</param>
+    /// <param name="position">The node table position of the claimed sender.</param>
+    /// <param name="isNew">True if the sender's incarnation is not known yet and the source address is not configured for that node.</param>
+    /// <param name="datagram">The datagram as it was received.</param>
+    /// <returns>True if the datagram is authentic and fresh, which proves that the node is reachable on that route.</returns>
     bool TryClaim(LinkId link, int position, bool isNew, ReadOnlySpan<byte> datagram)
     {
         OnDatagram(link, AddressBook.Nobody, datagram);
         return false;
     }
 
-    /// <summary>The datagrams of one receive call have been handed over.</summary>
+    /// <summary>Signals that all datagrams from one receive call have been dispatched.</summary>
     void OnBatchEnd();
 
-    /// <summary>Something an operator wants to know about the sockets.</summary>
+    /// <summary>Reports a socket event that is relevant to operators.</summary>
     void OnFact(RingHostFact fact);
 }
 
-/// <summary>All UDP sockets of one node: binds them, receives and splits, sends, and drops what injected faults say.</summary>
-/// <remarks>Ring thread only, after <see cref="Open"/>. A link whose address cannot be bound is down and is tried again; never is another address bound.</remarks>
+/// <summary>Manages the UDP sockets of one node: binds them, receives and splits batches, sends, and applies injected packet loss.</summary>
+/// <remarks>After <see cref="Open"/>, use only on the ring thread. A link whose address cannot be bound is down and is retried. No other address is ever bound instead.</remarks>
 internal sealed partial class DatagramIo : IDisposable
 {
-    /// <summary>Receive calls per link and turn; then the turn goes on although more is waiting, so that ticks and commands are never starved.</summary>
+    /// <summary>The maximum number of receive calls per link in one loop iteration. The limit keeps heavy traffic from starving timers and commands.</summary>
     public const int BatchesPerTurn = 64;
 
     private readonly AddressBook[] _books;
@@ -50,7 +50,7 @@ internal sealed partial class DatagramIo : IDisposable
     private Instant _now;
     private bool _discarded;
 
-    /// <summary>Prepares the links; opens nothing yet.</summary>
+    /// <summary>Sets up the state of each link without opening any sockets.</summary>
     public DatagramIo(NodeTable nodes, RingHostOptions options, InjectedFaults? faults)
     {
         _self = nodes.Position(options.Self);
@@ -71,29 +71,29 @@ internal sealed partial class DatagramIo : IDisposable
         Counters = [.. _sockets.Select(socket => socket.Counters)];
     }
 
-    /// <summary>Counters by link.</summary>
+    /// <summary>The socket counters, indexed by link.</summary>
     public IReadOnlyList<LinkCounters> Counters { get; }
 
-    /// <summary>Addresses by link.</summary>
+    /// <summary>The peer address books, indexed by link.</summary>
     public IReadOnlyList<AddressBook> Books => _books;
 
-    /// <summary>When a link is to be bound again; <see cref="Instant.Never"/> while all are.</summary>
+    /// <summary>The time of the next bind retry, or <see cref="Instant.Never"/> if all links are bound.</summary>
     public Instant NextDeadline => _nextBind;
 
-    /// <summary>Binds every link that can be. An address that is not on this machine may come: after a power cut servers are up before their switches.</summary>
-    /// <exception cref="LinkBindException">None can, and not only because the address is missing.</exception>
+    /// <summary>Binds as many links as possible. An address that is not assigned to this host yet is not fatal, because after a power failure servers start before their switches.</summary>
+    /// <exception cref="LinkBindException">No link can be bound, and no link is merely waiting for its address to be assigned.</exception>
     public void Open(Instant now, IDatagramReader reader)
     {
         _now = now;
         BindMissing(now, reader);
         if (_sockets.Any(socket => socket.IsOpen) || _bindErrno.Contains(Libc.Eaddrnotavail)) return;
         var causes = string.Join("; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {OwnAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
-        throw new LinkBindException($"No link address of this node can be bound: {causes}. The daemon stops. Check that the addresses of this node in the "
-            + "configuration are on this machine (ip address) and that no other daemon uses the ports (ss -lun).");
+        throw new LinkBindException($"Cannot bind any link address of this node: {causes}. The daemon is stopping. Check that this node's configured addresses "
+            + "are assigned to this host (ip address) and that no other daemon uses the ports (ss -lun).");
     }
 
-    /// <summary>Goes on with other nodes or addresses.</summary>
-    /// <param name="self">The own position among them.</param>
+    /// <summary>Applies a new set of nodes or addresses.</summary>
+    /// <param name="self">The local node's position in the new node table.</param>
     public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers, int self)
     {
         _self = self;
@@ -101,14 +101,14 @@ internal sealed partial class DatagramIo : IDisposable
         foreach (var socket in _sockets) socket.Reconfigure(self);
     }
 
-    /// <summary>Tries the links that are not bound, when that is due.</summary>
+    /// <summary>Tries to bind the unbound links if a retry is due.</summary>
     public void OnTick(Instant now, IDatagramReader reader)
     {
         _now = now;
         if (now >= _nextBind) BindMissing(now, reader);
     }
 
-    /// <summary>Adds the open sockets to what the turn waits on.</summary>
+    /// <summary>Adds the open sockets to the poll set of the current loop iteration.</summary>
     public void AddTo(PollSet poll)
     {
         for (var i = 0; i < _sockets.Length; i++)
@@ -117,7 +117,7 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    /// <summary>Receives from the sockets that are ready until they are empty, batch by batch; the answer is who has been reported as having no socket.</summary>
+    /// <summary>Drains the ready sockets batch by batch. Returns the nodes for which ICMP reported an unreachable port.</summary>
     public NodeSet Receive(PollSet poll, IDatagramReader reader)
     {
         var unreachable = NodeSet.Empty;
@@ -127,7 +127,7 @@ internal sealed partial class DatagramIo : IDisposable
             var returned = poll.Returned(_places[i]);
             if ((returned & Libc.PollErr) != 0)
             {
-                // A port that was closed before says nothing new: a packet filter that rejects one link must not cost the patience on the others.
+                // Ignore errors on a link that was already down. Otherwise a firewall that rejects one link would speed up failure detection on the other links too.
                 foreach (var position in _sockets[i].ReadErrors())
                 {
                     if (reader.IsUp(_sockets[i].Counters.Link, position)) unreachable = unreachable.With(position);
@@ -140,7 +140,7 @@ internal sealed partial class DatagramIo : IDisposable
         return unreachable;
     }
 
-    /// <summary>Receives from every open socket, ready or not: after a pause, what waited must be seen before time is.</summary>
+    /// <summary>Drains every open socket, whether or not it was polled as ready. After a stall, queued datagrams must be processed before timeouts are evaluated.</summary>
     public void ReceiveWaiting(IDatagramReader reader)
     {
         for (var i = 0; i < _sockets.Length; i++)
@@ -149,14 +149,14 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> each (the last may be shorter) to each target on one link.</summary>
+    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.</summary>
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (_faults is { IsQuiet: false }) TransmitWithFaults(link, targets, datagrams, segmentBytes);
         else Send(link, targets, datagrams, segmentBytes);
     }
 
-    /// <summary>Throws away what is queued on all sockets, and the rest of the batch that is being handed over.</summary>
+    /// <summary>Discards the datagrams queued on all sockets and the rest of the batch that is being dispatched.</summary>
     public void Discard()
     {
         _discarded = true;
@@ -188,7 +188,7 @@ internal sealed partial class DatagramIo : IDisposable
 
     private void HandOver(int message, LinkCounters counters, AddressBook book, IDatagramReader reader)
     {
-        if (_buffers.IsTruncated(message)) return; // longer than any datagram of ours can be
+        if (_buffers.IsTruncated(message)) return; // Larger than any valid datagram of this protocol.
         var position = _buffers.TrySource(message, out var source) ? book.Owner(source) : AddressBook.Nobody;
         var segmentBytes = _buffers.SegmentBytes(message);
         var rest = _buffers.Bytes(message);
@@ -213,7 +213,7 @@ internal sealed partial class DatagramIo : IDisposable
             var reached = targets;
             foreach (var position in targets)
             {
-                if (!_faults!.Drops(link, position, FaultDirection.Out)) continue; // not null: the caller looked
+                if (!_faults!.Drops(link, position, FaultDirection.Out)) continue; // Not null: the caller has checked.
                 reached = reached.Without(position);
                 Counters[link.Index].FaultDropped++;
             }
@@ -246,7 +246,7 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    /// <summary>Tells once per link that segmentation was given up.</summary>
+    /// <summary>Reports, once per link, that UDP segmentation offload has been disabled.</summary>
     public void ReportSegmentation(IDatagramReader reader)
     {
         for (var i = 0; i < _sockets.Length; i++)

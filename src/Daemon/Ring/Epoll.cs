@@ -3,11 +3,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Many descriptors behind one (epoll(7)): however many of them say nothing, a wait of the loop costs the same.</summary>
-/// <remarks>Any thread may say what is watched; one looks.</remarks>
+/// <summary>Wraps epoll(7), so that the cost of the ring loop's wait does not grow with the number of idle descriptors.</summary>
+/// <remarks>Any thread may add or remove descriptors. Only one thread may poll.</remarks>
 internal sealed unsafe class Epoll : IDisposable
 {
-    // struct epoll_event has no gap on x86-64, and one everywhere else.
+    // struct epoll_event is packed on x86-64 and padded on all other architectures.
     private static readonly int NumberAt = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 4 : 8;
     private static readonly int EventBytes = NumberAt + sizeof(long);
 
@@ -15,7 +15,7 @@ internal sealed unsafe class Epoll : IDisposable
     private readonly byte[] _events;
     private readonly int[] _ready;
 
-    /// <param name="readyMax">So many one look finds; the others are found by the next.</param>
+    /// <param name="readyMax">The maximum number of ready descriptors that one poll returns. The next poll returns the rest.</param>
     public Epoll(int readyMax)
     {
         var descriptor = Libc.EpollCreate(Libc.EpollCloseOnExec);
@@ -24,17 +24,17 @@ internal sealed unsafe class Epoll : IDisposable
         (_events, _ready) = (new byte[readyMax * EventBytes], new int[readyMax]);
     }
 
-    /// <summary>Can be read from while a look would find something.</summary>
+    /// <summary>The epoll descriptor, which is readable while any watched descriptor is ready.</summary>
     public int Descriptor => (int)_handle.DangerousGetHandle();
 
-    /// <summary>Watches a descriptor for these events, in place of any others. False: the kernel refuses, and errno says why.</summary>
-    /// <exception cref="ObjectDisposedException">This is over.</exception>
+    /// <summary>Watches a descriptor for the given events, replacing any earlier event mask. Returns false and sets errno if the kernel refuses.</summary>
+    /// <exception cref="ObjectDisposedException">This instance has been disposed.</exception>
     public bool TryWatch(int descriptor, uint events) => Control(Libc.EpollChange, descriptor, events) || Control(Libc.EpollAdd, descriptor, events);
 
-    /// <summary>Watches it no more. To close it is not enough while a process that is being started has a copy.</summary>
+    /// <summary>Stops watching a descriptor. Closing the descriptor is not enough, because a child process that is being started may hold a copy.</summary>
     public void Forget(int descriptor) => Control(Libc.EpollRemove, descriptor, 0);
 
-    /// <summary>The descriptors that are ready, until the next look. Does not wait.</summary>
+    /// <summary>Returns the ready descriptors without blocking. The span is valid until the next poll.</summary>
     public ReadOnlySpan<int> Look()
     {
         fixed (byte* events = _events)

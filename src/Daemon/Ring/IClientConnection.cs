@@ -1,26 +1,26 @@
 namespace Membership.Daemon.Ring;
 
-/// <summary>A client that the ring thread listens to itself, so that a lone message changes threads once less.</summary>
+/// <summary>A local client whose socket the ring thread polls directly, which saves one thread switch per message.</summary>
 internal interface IRingClient
 {
-    /// <summary>Something can be read, or the client is gone. Ring thread: it must not wait, and do little.</summary>
+    /// <summary>Called on the ring thread when the socket is readable or the client has disconnected. Must be quick and must not block.</summary>
     void OnReadable();
 }
 
-/// <summary>The way to such a client: a socket, or a scripted one under a schedule test.</summary>
+/// <summary>The connection to a local fast-path client: a real socket, or a scripted fake in concurrency tests.</summary>
 internal interface IClientConnection : IDisposable
 {
-    /// <summary>Takes what has come, without waiting. 0: the client has ended; null: nothing has come.</summary>
+    /// <summary>Reads the available bytes without blocking. Returns their count, 0 if the client has closed the connection, or null if no data is available.</summary>
     int? Receive(Span<byte> into);
 
-    /// <summary>Sends what there is room for, without waiting.</summary>
-    /// <exception cref="IOException">The client is gone.</exception>
+    /// <summary>Sends as many bytes as fit into the send buffer, without blocking, and returns their count.</summary>
+    /// <exception cref="IOException">The client has disconnected.</exception>
     int Send(ReadOnlySpan<byte> bytes);
 
-    /// <summary>Sends all of it, as the client makes room.</summary>
-    /// <exception cref="IOException">The client is gone.</exception>
+    /// <summary>Sends all bytes, waiting for buffer space when necessary.</summary>
+    /// <exception cref="IOException">The client has disconnected.</exception>
     Task SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken);
 
-    /// <summary>Calls the client once, as soon as something can be read. Any thread.</summary>
+    /// <summary>Registers a one-shot callback for when the connection becomes readable. Thread-safe.</summary>
     void Await(IRingClient client);
 }

@@ -6,97 +6,96 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Sees everything a node and its host report, in order, on the ring thread. Must not block and should not allocate per message.</summary>
-/// <remarks>An exception thrown by an observer stops the daemon as one of the node would.</remarks>
+/// <summary>Receives all events from the node and its I/O host, in order, on the ring thread. Must not block and should not allocate per message.</summary>
+/// <remarks>An exception from an observer stops the daemon, just like an exception from the node.</remarks>
 internal interface IRingObserver : INodeObserver
 {
-    /// <summary>The instant of the input that caused what is reported next.</summary>
-    /// <param name="now">On the clock of the host.</param>
-    /// <param name="time">The same as CLOCK_MONOTONIC, nanoseconds: the <c>t_ns</c> of event streams.</param>
+    /// <summary>Sets the timestamp for the next events, which is the time of the input that caused them.</summary>
+    /// <param name="now">The time on the ring host's clock.</param>
+    /// <param name="time">The same time in CLOCK_MONOTONIC nanoseconds, as used for <c>t_ns</c> in event streams.</param>
     void SetTime(Instant now, long time)
     {
     }
 
-    /// <summary>The node took a message of a client; it comes back with this counter.</summary>
+    /// <summary>Reports that the node accepted a client message. The message's later delivery carries the same counter.</summary>
     void Accepted(ulong counter)
     {
     }
 
-    /// <summary>The token was here and was passed on, or is held.</summary>
-    /// <param name="duration">From its arrival to now.</param>
-    /// <param name="counters">Of the node, for reading only.</param>
+    /// <summary>Reports that the node has processed the token and has either forwarded it or is holding it.</summary>
+    /// <param name="duration">The time since the token arrived.</param>
+    /// <param name="counters">The node's Totem counters. Must not be modified.</param>
     void TokenVisited(TimeSpan duration, TotemCounters counters)
     {
     }
 
-    /// <summary>An input kept the ring thread busy for at least a millisecond.</summary>
-    /// <param name="input">What it was, as <see cref="Describe.Of(in NodeInput)"/> says it; a command that did not feed the node is a <c>query</c>.</param>
-    /// <param name="processor">Of this thread.</param>
-    /// <param name="now">When it began.</param>
+    /// <summary>Reports an input that took at least one millisecond of CPU time on the ring thread.</summary>
+    /// <param name="input">The kind of input, as named by <see cref="Describe.Of(in NodeInput)"/>. A command that gave the node no input is named <c>query</c>.</param>
+    /// <param name="processor">The CPU time that the ring thread spent on the input.</param>
+    /// <param name="now">The time at which processing began.</param>
     void InputTook(string input, TimeSpan processor, Instant now)
     {
     }
 
-    /// <summary>What quorum wanted to keep is on the disk.</summary>
+    /// <summary>Reports that a quorum record has been written to disk.</summary>
     void QuorumPersisted(QuorumRecord record)
     {
     }
 
-    /// <summary>Something of the sockets or the state directory for the log.</summary>
+    /// <summary>Reports an event about the sockets or the state directory that should be logged.</summary>
     void HostFact(RingHostFact fact);
 
-    /// <summary>End of one turn of the loop: whoever waits for what was reported since the last call can be woken now. Only called when something was reported.</summary>
+    /// <summary>Marks the end of a ring loop iteration, so that the observer can wake the consumers of its events. Called only if the iteration reported an event.</summary>
     void BatchEnd();
 
-    /// <summary>How long the ring thread should stand back now, for the sake of clients that cannot keep up. After each <see cref="BatchEnd"/>.</summary>
-    /// <remarks>A token that comes waits meanwhile, and with it the whole ring: never longer than <paramref name="max"/>.</remarks>
+    /// <summary>Returns how long the ring thread should pause so that slow clients can catch up. Called after each <see cref="BatchEnd"/>.</summary>
+    /// <remarks>The pause delays the token and therefore the whole ring, so it must not exceed <paramref name="max"/>.</remarks>
     TimeSpan StandBack(TimeSpan max) => TimeSpan.Zero;
 
-    /// <summary>The node has left; only the <see cref="BatchEnd"/> of this turn follows.</summary>
+    /// <summary>Reports that the node has left the cluster. The only later call is the <see cref="BatchEnd"/> of the current iteration.</summary>
     void Left();
 }
 
-/// <summary>Learns on the ring thread what became of one submit. One object serves many submits; the tag tells them apart.</summary>
+/// <summary>Receives the result of each submitted message on the ring thread. One sink serves many messages, which are identified by tag.</summary>
 internal interface ISubmitSink
 {
-    /// <summary>The node's answer; after the last one of a <see cref="Submission"/> its memory belongs to the caller again. Never <see cref="GroupStatus.QueueFull"/>: the host waits instead.
-    /// Messages of the raw ring are answered with the same words.</summary>
+    /// <summary>Reports whether the node accepted a message. After the last result of a <see cref="Submission"/>, the caller owns its memory again. The status is never <see cref="GroupStatus.QueueFull"/>, because the host waits instead. Raw ring messages, which belong to no group, use the same status values.</summary>
     void Submitted(ulong tag, SendResult result, bool isLast);
 }
 
-/// <summary>Things about sockets worth a line in the log.</summary>
+/// <summary>An event from the ring thread's I/O layer that should be logged.</summary>
 internal abstract record RingHostFact
 {
     private RingHostFact()
     {
     }
 
-    /// <summary>The address of a link cannot be bound; tried again every <see cref="RingHostOptions.BindRetry"/>, the node runs on the others. Reported once per change of errno.</summary>
+    /// <summary>A link's address cannot be bound. The node runs on its other links and retries every <see cref="RingHostOptions.BindRetry"/>. Reported again only when the errno changes.</summary>
     public sealed record LinkNotBound(LinkId Link, string Address, int Errno, string What) : RingHostFact;
 
-    /// <summary>A link that could not be bound is bound now.</summary>
+    /// <summary>A link that previously failed to bind is now bound.</summary>
     public sealed record LinkBound(LinkId Link, string Address) : RingHostFact;
 
-    /// <summary>The kernel granted less socket buffer than asked for: bursts may be lost.</summary>
+    /// <summary>The kernel granted a smaller socket buffer than requested, so traffic bursts may cause packet loss.</summary>
     public sealed record SmallSocketBuffer(LinkId Link, int AskedBytes, int GotBytes) : RingHostFact;
 
-    /// <summary>Segmentation offload was refused on a link; datagrams go one by one from now on.</summary>
+    /// <summary>The kernel rejected UDP segmentation offload on a link. Datagrams are sent individually from now on.</summary>
     public sealed record NoSegmentation(LinkId Link, int Errno) : RingHostFact;
 
-    /// <summary>Tripwires cannot be listened for on a link (the UDP part works); crashes of processes are seen a little later there.</summary>
+    /// <summary>The TCP listener for tripwires cannot be opened on a link. UDP still works, but process crashes are detected slightly later on that link.</summary>
     public sealed record NoTripwires(LinkId Link, string Address, int Errno) : RingHostFact;
 
-    /// <summary>The priority of the ring thread. Reported once, at its start.</summary>
-    /// <param name="Nice">Its nice value, see setpriority(2); lower is favoured.</param>
-    /// <param name="Errno">Why it could not be raised; 0 when it was.</param>
+    /// <summary>The scheduling priority of the ring thread. Reported once, when the thread starts.</summary>
+    /// <param name="Nice">The thread's nice value (see setpriority(2)). A lower value means a higher priority.</param>
+    /// <param name="Errno">The error that prevented raising the priority, or 0 on success.</param>
     public sealed record Priority(int Nice, int Errno) : RingHostFact;
 
-    /// <summary>Injected faults changed; the whole list.</summary>
+    /// <summary>The fault injection rules changed. Contains the complete new list.</summary>
     public sealed record FaultsInjected(IReadOnlyList<FaultRule> Rules) : RingHostFact;
 
-    /// <summary>One input kept the ring thread busy for more than a third of <paramref name="LinkDown"/>, after which the others take this node for dead.</summary>
+    /// <summary>One input kept the ring thread busy for more than a third of <paramref name="LinkDown"/>, the timeout after which peers consider this node failed.</summary>
     public sealed record SlowInput(string Input, TimeSpan Processor, TimeSpan LinkDown) : RingHostFact;
 
-    /// <summary>The ring thread was stopped on request of a test.</summary>
+    /// <summary>A test used fault injection to suspend the ring thread.</summary>
     public sealed record Frozen(TimeSpan For) : RingHostFact;
 }

@@ -2,60 +2,60 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>What the ring thread waits on, receives from and sends through: the sockets of this machine, or a scripted network under a schedule test. Ring thread only.</summary>
+/// <summary>The ring thread's network transport: real sockets, or a scripted network in concurrency tests. Use only on the ring thread.</summary>
 internal interface IRingPorts : IDisposable
 {
-    /// <summary>Counters by link.</summary>
+    /// <summary>The socket counters, indexed by link.</summary>
     IReadOnlyList<LinkCounters> Counters { get; }
 
-    /// <summary>Nodes with an established tripwire.</summary>
+    /// <summary>The nodes with an established tripwire (an idle TCP connection that detects a crash).</summary>
     NodeSet Established { get; }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must be called next.</summary>
     Instant NextDeadline { get; }
 
-    /// <summary>Binds the links; before anything else, on any one thread.</summary>
+    /// <summary>Binds the link sockets. Must be called before any other member, and may be called on any thread.</summary>
     /// <exception cref="LinkBindException">No link can be bound.</exception>
     void Open(Instant now, IDatagramReader reader);
 
-    /// <summary>Waits until something has come, <paramref name="wake"/> is readable or the time is over; null waits for ever. True when <paramref name="wake"/> is readable.</summary>
+    /// <summary>Blocks until input arrives, the <paramref name="wake"/> descriptor is readable or the timeout expires. A null timeout waits indefinitely. Returns true if <paramref name="wake"/> is readable.</summary>
     bool Wait(int wake, long? nanoseconds);
 
-    /// <summary>Waits for the time alone, whatever comes.</summary>
+    /// <summary>Sleeps for the given time, even if input arrives.</summary>
     void Pause(TimeSpan time);
 
-    /// <summary>Hands over what the last wait found; the answer is who has been reported as having no socket.</summary>
+    /// <summary>Dispatches the datagrams that the last wait detected. Returns the nodes for which ICMP reported an unreachable port.</summary>
     NodeSet Receive(IDatagramReader reader);
 
-    /// <summary>Hands over whatever is there, found by a wait or not: after a pause, what waited must be seen before time is.</summary>
+    /// <summary>Dispatches all queued datagrams without a preceding wait. After a stall, queued datagrams must be processed before timeouts are evaluated.</summary>
     void ReceiveWaiting(IDatagramReader reader);
 
-    /// <summary>Whose tripwire the last wait found closed.</summary>
+    /// <summary>Returns the nodes whose tripwire connection the last wait found closed.</summary>
     NodeSet CollectClosed(Instant now);
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> each (the last may be shorter) to each target on one link.</summary>
+    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.</summary>
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
-    /// <summary>Throws away what has come and was not handed over yet.</summary>
+    /// <summary>Discards all received datagrams that have not been dispatched yet.</summary>
     void Discard();
 
-    /// <summary>To whom tripwires are kept.</summary>
+    /// <summary>Sets the ring neighbours to which tripwire connections are maintained.</summary>
     void SetNeighbours(Instant now, NodeSet neighbours);
 
-    /// <summary>Nodes that are not configured here and greet this one: they run, and wait beside the cluster.</summary>
+    /// <summary>The nodes that send handshakes to this node but are not in its configuration. They are running and waiting to join.</summary>
     IReadOnlyList<NodeId> Strangers => [];
 
-    /// <summary>Goes on with other nodes or addresses. Positions are those of <paramref name="nodes"/> from now on; the own addresses and sockets stay, and so do tripwires to nodes that stay.</summary>
+    /// <summary>Applies a new set of nodes or addresses. From now on, positions refer to <paramref name="nodes"/>. Local addresses and sockets are kept, as are the tripwires to remaining nodes.</summary>
     void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers);
 
-    /// <summary>Clients that the ring thread listens to itself; null: it listens to none.</summary>
+    /// <summary>The local client sockets that the ring thread polls directly, or null if this transport has none.</summary>
     ClientSockets? Clients => null;
 
-    /// <summary>Calls those clients that the last wait found.</summary>
+    /// <summary>Invokes the callbacks of the clients that the last wait found readable.</summary>
     void CallClients()
     {
     }
 
-    /// <summary>Does what is due.</summary>
+    /// <summary>Runs the timed work that is due, such as bind retries and tripwire reconnects.</summary>
     void OnTick(Instant now, IDatagramReader reader);
 }

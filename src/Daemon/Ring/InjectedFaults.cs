@@ -2,8 +2,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Drops datagrams on purpose, between the loop and the sockets. Exists only in a daemon started with --allow-fault-injection.</summary>
-/// <remarks>Ring thread only. Several rules that match one datagram each get their chance to drop it.</remarks>
+/// <summary>Simulates packet loss between the ring loop and the sockets. Exists only in a daemon started with --allow-fault-injection.</summary>
+/// <remarks>Use only on the ring thread. If several rules match a datagram, each rule can drop it independently.</remarks>
 internal sealed class InjectedFaults(NodeTable nodes, int seed)
 {
     private readonly Random _random = new(seed);
@@ -11,10 +11,10 @@ internal sealed class InjectedFaults(NodeTable nodes, int seed)
     private IReadOnlyList<FaultRule> _asked = [];
     private NodeTable _nodes = nodes;
 
-    /// <summary>True when no rule is in force.</summary>
+    /// <summary>True if no fault injection rule is active.</summary>
     public bool IsQuiet => _rules.Count == 0;
 
-    /// <summary>Replaces all rules.</summary>
+    /// <summary>Replaces all fault injection rules.</summary>
     public void Set(IReadOnlyList<FaultRule> rules)
     {
         _asked = rules;
@@ -27,14 +27,14 @@ internal sealed class InjectedFaults(NodeTable nodes, int seed)
         }
     }
 
-    /// <summary>The same rules among other nodes; one for a node that is not there matches nothing until it is.</summary>
+    /// <summary>Reapplies the rules to a new node table. A rule for a node that is not in the table matches nothing until that node is added.</summary>
     public void Reconfigure(NodeTable nodes)
     {
         _nodes = nodes;
         Set(_asked);
     }
 
-    /// <summary>Decides the fate of one datagram from or to the peer at a position.</summary>
+    /// <summary>Decides at random whether to drop one datagram from or to the peer at a node table position.</summary>
     public bool Drops(LinkId link, int position, FaultDirection direction)
     {
         if (position == AddressBook.Nobody) return false;

@@ -2,28 +2,27 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Measures how much processor time an input of the node takes: while the ring thread works on one, the token waits, and this node looks dead to the others.</summary>
+/// <summary>Measures the CPU time of each input to the node. Slow inputs matter because they delay the token and can make this node look dead to its peers.</summary>
 /// <remarks>
-/// Ring thread only. The thread's own clock is a system call, so it is read at most once in <see cref="Precision"/>, and after an input that was not short by the clock that
-/// costs next to nothing. Time in which the thread was not scheduled does not count.
+/// Use only on the ring thread. Reading the thread's CPU clock requires a system call. It is therefore read at most once per <see cref="Precision"/>, and again after any input that was slow according to the cheap monotonic clock. Time during which the thread was not scheduled is not counted.
 /// </remarks>
 internal sealed class InputMeter
 {
-    /// <summary>What is shorter is not measured; what is longer is known this well.</summary>
+    /// <summary>The resolution of the measurement. Shorter inputs are not measured.</summary>
     public static readonly TimeSpan Precision = TimeSpan.FromMilliseconds(1);
 
     private Instant _began;
     private Instant _readAt;
-    private TimeSpan _processor;   // of this thread, at that instant
+    private TimeSpan _processor;   // This thread's total CPU time at the last reading.
 
-    /// <summary>An input begins.</summary>
+    /// <summary>Starts measuring an input.</summary>
     public void Begin(Instant now)
     {
         _began = now;
         if (now - _readAt >= Precision) Read(now);
     }
 
-    /// <summary>It has ended. Returns the processor time that it took; null: it was short.</summary>
+    /// <summary>Stops measuring and returns the input's CPU time, or null if it was below the resolution.</summary>
     public TimeSpan? End(Instant now)
     {
         var passed = now - _began;
@@ -31,7 +30,7 @@ internal sealed class InputMeter
         var before = _processor;
         Read(now);
         var used = _processor - before;
-        if (used > passed) used = passed;   // the reading is a little older than the input
+        if (used > passed) used = passed;   // The baseline reading may slightly predate the start of the input.
         return used < Precision ? null : used;
     }
 

@@ -2,11 +2,11 @@ using System.Threading.Channels;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>A channel of messages whose payloads may take so many bytes together: beyond that writers wait as for a place.</summary>
+/// <summary>A bounded channel of submissions that also limits their total payload size. Writers wait when either limit is reached.</summary>
 internal sealed class LimitedSubmits : Channel<Submission>
 {
-    /// <param name="places">Limits the number of messages.</param>
-    /// <param name="bytes">Limits their bytes.</param>
+    /// <param name="places">The underlying channel, which limits the number of submissions.</param>
+    /// <param name="bytes">The limit on the total payload bytes.</param>
     public LimitedSubmits(Channel<Submission> places, ByteLimit bytes) => (Reader, Writer) = (new Giving(places.Reader, bytes), new Taking(places.Writer, bytes));
 
     private sealed class Giving(ChannelReader<Submission> places, ByteLimit bytes) : ChannelReader<Submission>
@@ -55,16 +55,16 @@ internal sealed class LimitedSubmits : Channel<Submission>
     }
 }
 
-/// <summary>Bytes taken and given back, up to a limit; whoever finds it reached waits until some are given back. Any thread.</summary>
+/// <summary>A semaphore that counts bytes. Callers wait while the limit is reached, until other bytes are released. Thread-safe.</summary>
 internal sealed class ByteLimit(long max)
 {
     private readonly BatchSignal _room = new();
     private long _taken;
 
-    /// <summary>Taken and not given back.</summary>
+    /// <summary>The number of bytes that are currently acquired.</summary>
     public long Taken => Volatile.Read(ref _taken);
 
-    /// <summary>Takes them all where the limit is not reached, and so may exceed it by less than these: a large message waits no longer than a small one.</summary>
+    /// <summary>Acquires all requested bytes if the limit has not been reached yet. The total may exceed the limit by less than one request, so a large message waits no longer than a small one.</summary>
     public bool TryTake(int bytes)
     {
         if (bytes == 0) return true;
@@ -77,7 +77,7 @@ internal sealed class ByteLimit(long max)
         return false;
     }
 
-    /// <summary>As <see cref="TryTake"/>, waiting while the limit is reached.</summary>
+    /// <summary>Acquires bytes like <see cref="TryTake"/>, but waits while the limit is reached.</summary>
     public async ValueTask TakeAsync(int bytes, CancellationToken cancellationToken)
     {
         while (!TryTake(bytes))
@@ -88,7 +88,7 @@ internal sealed class ByteLimit(long max)
         }
     }
 
-    /// <summary>What was taken; wakes whoever waits.</summary>
+    /// <summary>Releases acquired bytes and wakes any waiting callers.</summary>
     public void GiveBack(int bytes)
     {
         if (bytes == 0) return;

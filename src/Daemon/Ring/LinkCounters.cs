@@ -2,57 +2,57 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>What one link's sockets did since the start. Written by the ring thread only.</summary>
+/// <summary>The socket statistics of one link since the daemon started. Written only by the ring thread.</summary>
 internal sealed class LinkCounters(LinkId link)
 {
-    /// <summary>The link.</summary>
+    /// <summary>The link to which these counters belong.</summary>
     public LinkId Link { get; } = link;
 
     /// <summary>True while the link's address is bound.</summary>
     public bool IsBound { get; internal set; }
 
-    /// <summary>Datagrams received, after splitting.</summary>
+    /// <summary>The number of datagrams received, counted after splitting coalesced (GRO) messages.</summary>
     public long DatagramsReceived { get; internal set; }
 
-    /// <summary>Bytes received.</summary>
+    /// <summary>The number of bytes received on the link.</summary>
     public long BytesReceived { get; internal set; }
 
-    /// <summary>System calls that received something.</summary>
+    /// <summary>The number of receive system calls that returned data.</summary>
     public long ReceiveCalls { get; internal set; }
 
-    /// <summary>Datagrams handed to the kernel.</summary>
+    /// <summary>The number of datagrams that the kernel accepted for sending.</summary>
     public long DatagramsSent { get; internal set; }
 
-    /// <summary>Bytes handed to the kernel.</summary>
+    /// <summary>The number of bytes that the kernel accepted for sending.</summary>
     public long BytesSent { get; internal set; }
 
-    /// <summary>System calls that sent something.</summary>
+    /// <summary>The number of send system calls that sent data.</summary>
     public long SendCalls { get; internal set; }
 
-    /// <summary>Datagrams the kernel had no room for (EAGAIN, ENOBUFS): dropped, as a full wire would.</summary>
+    /// <summary>The number of datagrams dropped because the kernel had no buffer space (EAGAIN, ENOBUFS). This is treated like congestion loss.</summary>
     public long SendNoRoom { get; internal set; }
 
-    /// <summary>Datagrams longer than the device or the known path takes (EMSGSIZE).</summary>
+    /// <summary>The number of datagrams that exceeded the interface MTU or the known path MTU (EMSGSIZE).</summary>
     public long SendTooLong { get; internal set; }
 
-    /// <summary>Datagrams with no way to the peer (ENETUNREACH, EHOSTUNREACH, ENETDOWN, EADDRNOTAVAIL).</summary>
+    /// <summary>The number of datagrams not sent because there was no route to the peer (ENETUNREACH, EHOSTUNREACH, ENETDOWN, EADDRNOTAVAIL).</summary>
     public long SendUnreachable { get; internal set; }
 
-    /// <summary>Datagrams refused for any other reason, EPERM of a packet filter among them.</summary>
+    /// <summary>The number of datagrams that the kernel rejected for any other reason, including EPERM from a firewall.</summary>
     public long SendOtherError { get; internal set; }
 
-    /// <summary>The last errno of a refused send; 0 = none yet.</summary>
+    /// <summary>The errno of the most recent failed send, or 0 if no send has failed.</summary>
     public int LastSendErrno { get; internal set; }
 
-    /// <summary>Port-unreachable answers of peers.</summary>
+    /// <summary>The number of ICMP port-unreachable errors received from peers.</summary>
     public long PortUnreachable { get; internal set; }
 
-    /// <summary>Datagrams from an address that no peer is configured with.</summary>
+    /// <summary>The number of datagrams from an address that is not configured for any peer.</summary>
     public long UnknownSource { get; internal set; }
 
-    /// <summary>Datagrams thrown away unread after a stall.</summary>
+    /// <summary>The number of datagrams discarded unread after the ring thread stalled.</summary>
     public long Discarded { get; internal set; }
 
-    /// <summary>Datagrams dropped by injected faults.</summary>
+    /// <summary>The number of datagrams dropped by fault injection.</summary>
     public long FaultDropped { get; internal set; }
 }

@@ -3,16 +3,16 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Sending: many datagrams to many peers in as few system calls as the kernel allows.</summary>
+/// <summary>The send path of a link socket. Sends many datagrams to many peers with as few system calls as possible.</summary>
 internal sealed unsafe partial class LinkSocket
 {
-    /// <summary>Datagrams the kernel takes in one segmented message (UDP_MAX_SEGMENTS of every kernel that has it).</summary>
+    /// <summary>The maximum number of datagrams in one segmented (GSO) message. Every kernel that has UDP_MAX_SEGMENTS allows this many.</summary>
     public const int SegmentsMax = 64;
 
-    /// <summary>Bytes of one segmented message, below 65535 less headers of either family.</summary>
+    /// <summary>The maximum size of one segmented message. It stays below 65535 bytes minus the IPv4 or IPv6 headers.</summary>
     public const int SendBytesMax = 65_000;
 
-    /// <summary>Messages in one system call.</summary>
+    /// <summary>The maximum number of messages in one sendmmsg call.</summary>
     private const int SendCapacity = 128;
 
     private const int SegmentControlBytes = 24;
@@ -22,7 +22,7 @@ internal sealed unsafe partial class LinkSocket
     private byte* _segmentControl;
     private int _queued;
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> each (the last may be shorter) to each target. What the kernel does not take is dropped and counted.</summary>
+    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target. Datagrams that the kernel rejects are dropped and counted.</summary>
     public void Transmit(NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (!IsOpen || datagrams.IsEmpty) return;
@@ -31,7 +31,7 @@ internal sealed unsafe partial class LinkSocket
         SetSegmentSize(segmentBytes);
         fixed (byte* start = datagrams)
         {
-            // The first part goes to everybody before the second part goes to anybody: no peer waits for a long burst to another.
+            // Send each chunk to all peers before the next chunk, so that no peer waits behind a long burst to another peer.
             for (var offset = 0; offset < datagrams.Length; offset += messageBytes)
             {
                 var length = Math.Min(messageBytes, datagrams.Length - offset);
@@ -47,7 +47,7 @@ internal sealed unsafe partial class LinkSocket
         }
     }
 
-    /// <summary>Sends datagrams to an address that may not be in the book of this link.</summary>
+    /// <summary>Sends datagrams to an explicit address, which need not be in this link's address book.</summary>
     public void SendTo(in WireAddress target, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (!IsOpen) return;
@@ -117,7 +117,7 @@ internal sealed unsafe partial class LinkSocket
             if (errno == Libc.Eintr) continue;
             if (!isRetry && errno is not (Libc.Eagain or Libc.Enobufs))
             {
-                isRetry = true; // it may have been the report about an earlier datagram to somebody else, which the first call consumed
+                isRetry = true; // The error may belong to an earlier datagram to another peer. This call cleared it, so retry once.
                 continue;
             }
 
@@ -130,7 +130,7 @@ internal sealed unsafe partial class LinkSocket
         _queued = 0;
     }
 
-    /// <summary>The kernel refused a segmented message: some devices cannot, and one datagram too long refuses the whole. Each is tried alone.</summary>
+    /// <summary>Sends each datagram of a rejected segmented message individually. Some interfaces do not support segmentation, and one oversized datagram fails the whole message.</summary>
     private void SendOneByOne(int message, int segmentBytes, int reason)
     {
         ref var header = ref _headers[message].Header;
@@ -155,7 +155,7 @@ internal sealed unsafe partial class LinkSocket
         }
     }
 
-    /// <summary>A full-sized datagram passes alone but not in a segmented message, so it is segmentation that is refused, not the size.</summary>
+    /// <summary>Disables segmentation offload. Called when a full-size datagram succeeds alone but failed in a segmented message, which rules out its size as the cause.</summary>
     private void GiveUpSegmentation(int errno)
     {
         CanSegment = false;

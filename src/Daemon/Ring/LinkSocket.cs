@@ -3,20 +3,20 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The UDP socket of one link, bound to this node's configured address and to no other.</summary>
-/// <remarks>Ring thread only. Nothing here blocks or allocates once the socket is open.</remarks>
+/// <summary>The UDP socket of one link. It binds only to this node's configured address.</summary>
+/// <remarks>Use only on the ring thread. Once the socket is open, no method blocks or allocates.</remarks>
 internal sealed unsafe partial class LinkSocket : IDisposable
 {
-    /// <summary>Socket buffer asked for in each direction, in bytes: about 20 ms of a 10 Gbit/s link.</summary>
+    /// <summary>The requested size of the send and receive buffers, in bytes. It holds about 20 ms of traffic on a 10 Gbit/s link.</summary>
     public const int BufferBytes = 8 * 1024 * 1024;
 
-    /// <summary>Priority of the queueing discipline (6 = interactive); the highest an unprivileged process may set.</summary>
+    /// <summary>The SO_PRIORITY value for the queueing discipline. 6 (interactive) is the highest that an unprivileged process may set.</summary>
     private const int Priority = 6;
 
-    /// <summary>Type of service: low delay.</summary>
+    /// <summary>The IP type-of-service value for low delay.</summary>
     private const int LowDelay = 0x10;
 
-    /// <summary>Reports read from the error queue in one turn.</summary>
+    /// <summary>The maximum number of entries read from the socket's error queue in one loop iteration.</summary>
     private const int ErrorsPerTurn = 64;
 
     private readonly AddressBook _book;
@@ -33,28 +33,28 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         PrepareSending();
     }
 
-    /// <summary>What it did.</summary>
+    /// <summary>The traffic and error counters of this socket.</summary>
     public LinkCounters Counters { get; }
 
-    /// <summary>The descriptor to wait on; negative while not bound.</summary>
+    /// <summary>The file descriptor to poll. Negative while the socket is not bound.</summary>
     public int Descriptor => _descriptor;
 
-    /// <summary>True while bound.</summary>
+    /// <summary>True while the socket is bound.</summary>
     public bool IsOpen => _descriptor >= 0;
 
-    /// <summary>True when the kernel takes many datagrams in one call.</summary>
+    /// <summary>True if UDP segmentation offload is available, so that one message can carry many datagrams.</summary>
     public bool CanSegment { get; private set; }
 
-    /// <summary>Errno of the send that made segmentation being given up; 0 = it was not.</summary>
+    /// <summary>The errno of the failed send that caused segmentation offload to be disabled, or 0 if that has not happened.</summary>
     public int SegmentationErrno { get; private set; }
 
-    /// <summary>Bytes of receive buffer the kernel really granted.</summary>
+    /// <summary>The receive buffer size that the kernel actually granted, in bytes.</summary>
     public int GrantedBytes { get; private set; }
 
-    /// <summary>The own position is another one from now on, as in the address book.</summary>
+    /// <summary>Updates the local node's position after the node table in the address book has changed.</summary>
     public void Reconfigure(int self) => _self = self;
 
-    /// <summary>Opens and binds; returns 0 or the errno, and is then as closed as before.</summary>
+    /// <summary>Opens and binds the socket. Returns 0 on success. On failure, returns the errno and leaves the socket closed.</summary>
     public int Open()
     {
         var own = _book[_self];
@@ -73,7 +73,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         return 0;
     }
 
-    /// <summary>Receives one batch; 0 when nothing is there. An error somebody else's datagram left behind is stepped over.</summary>
+    /// <summary>Receives one batch and returns the number of messages, or 0 if none is queued. Skips a pending socket error caused by an earlier datagram.</summary>
     public int Receive(ReceiveBuffers buffers)
     {
         for (var attempt = 0; ; attempt++)
@@ -89,7 +89,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         }
     }
 
-    /// <summary>Throws away what is queued, without looking at it and without touching the receive buffers.</summary>
+    /// <summary>Discards the queued datagrams unread, without modifying the shared receive buffers.</summary>
     public void Discard()
     {
         const int DiscardedMax = 1 << 20;
@@ -104,7 +104,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         }
     }
 
-    /// <summary>Reads what ICMP reported; the answer is who has no socket on the port (a hint that the process is gone, not a proof).</summary>
+    /// <summary>Reads the ICMP errors and returns the nodes whose port is unreachable. This suggests, but does not prove, that their daemon has exited.</summary>
     public NodeSet ReadErrors()
     {
         var unreachable = NodeSet.Empty;
@@ -120,7 +120,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
             if (position != AddressBook.Nobody && position != _self) unreachable = unreachable.With(position);
         }
 
-        // Where the queue had no room for a report, its error alone is left on the socket, and would end every wait at once until it is read.
+        // If the error queue was full, only SO_ERROR is set. Read it to clear it, or every poll would return immediately.
         _ = Libc.Get(_descriptor, Libc.SolSocket, Libc.SoError);
         return unreachable;
     }
@@ -136,7 +136,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         NativeMemory.Free(_segmentControl);
     }
 
-    /// <summary>The errno inside a <c>sock_extended_err</c> (its first field); 0 when there is none.</summary>
+    /// <summary>Returns the errno in a <c>sock_extended_err</c> control message (its first field), or 0 if there is none.</summary>
     private static int ErrnoOf(in Libc.MessageHeader header)
     {
         var at = (byte*)header.Control;
@@ -154,12 +154,12 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         return 0;
     }
 
-    /// <summary>All options are wishes: a kernel that refuses one still carries datagrams.</summary>
+    /// <summary>Sets the socket options on a best-effort basis. The socket still works if the kernel rejects any of them.</summary>
     private void Configure(int descriptor, bool isV6)
     {
         if (!Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes)) Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
         if (!Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes)) Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
-        GrantedBytes = Libc.Get(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // the kernel doubles what it was asked for
+        GrantedBytes = Libc.Get(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
         if (isV6)
         {
             Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
@@ -174,7 +174,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
             Libc.TrySet(descriptor, Libc.SolIp, Libc.IpTos, LowDelay);
         }
 
-        Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // after the type of service, which sets it too
+        Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // Must follow the type of service, which also sets the priority.
         Libc.TrySet(descriptor, Libc.SolUdp, Libc.UdpGro, 1);
         CanSegment = Libc.TrySet(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
         SegmentationErrno = 0;

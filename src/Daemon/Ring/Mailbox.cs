@@ -6,28 +6,27 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Something other than a message for the ring thread to do.</summary>
+/// <summary>A work item for the ring thread other than a client message.</summary>
 internal abstract class RingCommand
 {
-    /// <summary>Runs on the ring thread.</summary>
+    /// <summary>Executes the command on the ring thread.</summary>
     public abstract void Run(RingLoop loop);
 
-    /// <summary>The ring thread has ended and will never run it.</summary>
+    /// <summary>Fails the command because the ring thread has stopped and will never execute it.</summary>
     public abstract void Abandon(RingStoppedException reason);
 }
 
-/// <summary>What other threads leave for the ring thread, and the way to wake it. While the loop is busy, leaving something costs no system call.</summary>
+/// <summary>The queues through which other threads pass work to the ring thread, and the eventfd that wakes it. Posting needs no system call while the ring thread is busy.</summary>
 /// <remarks>
-/// Limits: submits as configured and <see cref="SubmitBytesMax"/> (a full queue refuses or waits), commands <see cref="CommandCapacity"/> (a full queue waits). What must never be
-/// lost or wait (a reservation, leave, stop) has a field of its own.
+/// Submissions are limited by the configured capacity and by <see cref="SubmitBytesMax"/>; when that queue is full, writers fail or wait. Commands are limited by <see cref="CommandCapacity"/>; when that queue is full, writers wait. Signals that must never be lost or delayed (a completed disk write, leave, stop) have dedicated fields.
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "A thread about to wake the loop must never find the number in use by another file, so both end with the last reference.")]
+[SuppressMessage("Design", "CA1001", Justification = "The eventfd must stay open while any thread can still write to it, because its number could be reused. It closes with the last reference.")]
 internal sealed unsafe class Mailbox
 {
-    /// <summary>Commands (queries, faults) waiting for the ring thread.</summary>
+    /// <summary>The maximum number of commands (such as queries and fault injection) queued for the ring thread.</summary>
     public const int CommandCapacity = 256;
 
-    /// <summary>Payload bytes of all messages that wait for the ring thread; the last one let in may exceed it.</summary>
+    /// <summary>The limit on the total payload bytes queued for the ring thread. The last admitted message may exceed it.</summary>
     public const long SubmitBytesMax = 64 * 1024 * 1024;
 
     private const int Busy = 0;
@@ -56,73 +55,73 @@ internal sealed unsafe class Mailbox
         Commands = Channel.CreateBounded<RingCommand>(Bounds(CommandCapacity));
     }
 
-    /// <summary>Messages; call <see cref="WakeForSubmit"/> after writing.</summary>
+    /// <summary>The queue of client messages. Call <see cref="WakeForSubmit"/> after writing to it.</summary>
     public Channel<Submission> Submits { get; }
 
-    /// <summary>Payload bytes in <see cref="Submits"/>. Any thread.</summary>
+    /// <summary>The total payload bytes in <see cref="Submits"/>. Can be read on any thread.</summary>
     public long SubmitBytes => _bytes.Taken;
 
-    /// <summary>Commands; call <see cref="Wake"/> after writing.</summary>
+    /// <summary>The queue of commands. Call <see cref="Wake"/> after writing to it.</summary>
     public Channel<RingCommand> Commands { get; }
 
-    /// <summary>True once the thread is to end without leaving.</summary>
+    /// <summary>True once the ring thread has been asked to stop without leaving the cluster gracefully.</summary>
     public bool IsStopping => _stop.IsSet;
 
-    /// <summary>True once the node is to leave.</summary>
+    /// <summary>True once the node has been asked to leave the cluster gracefully.</summary>
     public bool IsLeaving => Volatile.Read(ref _leave);
 
-    /// <summary>Why ring sequences could not be made durable; null while they could.</summary>
+    /// <summary>The error from persisting a ring sequence reservation, or null if there was none.</summary>
     public string? ReservationFailure => Volatile.Read(ref _reservationFailure);
 
-    /// <summary>What becomes readable when the loop is woken.</summary>
+    /// <summary>The eventfd that becomes readable when the ring loop is woken.</summary>
     public int Descriptor => (int)_event.DangerousGetHandle();
 
-    /// <summary>Ends the loop at its next turn, a freeze at once.</summary>
+    /// <summary>Stops the ring loop at its next iteration, and interrupts an injected freeze immediately.</summary>
     public void Stop()
     {
         _stop.Set();
         WakeForUrgent();
     }
 
-    /// <summary>Asks for a clean leave.</summary>
+    /// <summary>Asks the node to leave the cluster gracefully.</summary>
     public void Leave()
     {
         Volatile.Write(ref _leave, true);
         WakeForUrgent();
     }
 
-    /// <summary>Sequences up to this one are durable.</summary>
+    /// <summary>Notifies the ring thread that the reservation of ring sequence numbers up to this value is on disk.</summary>
     public void Reserved(ulong upTo)
     {
         Volatile.Write(ref _reservedUpTo, upTo);
         WakeForUrgent();
     }
 
-    /// <summary>This record of quorum, and with it all before it, is durable.</summary>
+    /// <summary>Notifies the ring thread that this quorum record, and therefore every earlier one, is durable.</summary>
     public void QuorumPersisted(QuorumRecord record)
     {
         Volatile.Write(ref _persisted, record);
         WakeForUrgent();
     }
 
-    /// <summary>This record of the replicated tables, and with it all before it, is durable.</summary>
+    /// <summary>Notifies the ring thread that this record of the replicated tables, and therefore every earlier one, is durable.</summary>
     public void TablesPersisted(TableRecord record)
     {
         Volatile.Write(ref _persistedTables, record);
         WakeForUrgent();
     }
 
-    /// <summary>They could not be made durable.</summary>
+    /// <summary>Notifies the ring thread that a ring sequence reservation could not be written to disk.</summary>
     public void ReservationFailed(string message)
     {
         Volatile.Write(ref _reservationFailure, message);
         WakeForUrgent();
     }
 
-    /// <summary>Ring thread, before it looks at reservations, leave and stop: what is set after this call prevents or ends the next wait.</summary>
+    /// <summary>Called by the ring thread before it checks the urgent signals (disk writes, leave, stop). A signal set after this call prevents or interrupts the next wait.</summary>
     public void BeginUrgent() => _urgentTaken = Volatile.Read(ref _urgent);
 
-    /// <summary>Ring thread: a reservation that has come in since the last call.</summary>
+    /// <summary>Returns the ring sequence reservation that became durable since the last call, if any. Called on the ring thread.</summary>
     public bool TryTakeReserved(out ulong upTo)
     {
         upTo = Volatile.Read(ref _reservedUpTo);
@@ -131,20 +130,20 @@ internal sealed unsafe class Mailbox
         return true;
     }
 
-    /// <summary>Ring thread: the newest record that became durable since the last call, or null.</summary>
+    /// <summary>Returns the newest quorum record that became durable since the last call, or null. Called on the ring thread.</summary>
     public QuorumRecord? TryTakePersisted() => Volatile.Read(ref _persisted) is null ? null : Interlocked.Exchange(ref _persisted, null);
 
-    /// <summary>Ring thread: the same for the replicated tables.</summary>
+    /// <summary>Returns the newest record of the replicated tables that became durable since the last call, or null. Called on the ring thread.</summary>
     public TableRecord? TryTakePersistedTables() => Volatile.Read(ref _persistedTables) is null ? null : Interlocked.Exchange(ref _persistedTables, null);
 
-    /// <summary>Ring thread: sleep, as a stalled machine would, but no longer than until the host stops. True: it does.</summary>
+    /// <summary>Blocks the ring thread to simulate a stalled host. Returns true, possibly early, if a stop was requested.</summary>
     public bool Freeze(TimeSpan duration) => _stop.Wait(duration);
 
-    /// <summary>Ring thread, before it waits: from now on posting threads wake it. False when something has been left already.</summary>
-    /// <param name="wantsSubmits">False while the node's queue is full: messages then wait in the channel and wake nobody.</param>
+    /// <summary>Announces that the ring thread is about to wait, so that posting threads will wake it. Returns false if work is already pending.</summary>
+    /// <param name="wantsSubmits">False while the node's send queue is full. New messages then stay in the channel and do not wake the thread.</param>
     public bool TryBeginWait(bool wantsSubmits)
     {
-        // Written before the queues are looked at, while posting threads fill a queue before they look at this: one side always sees the other.
+        // This thread writes the state and then checks the queues. Posting threads enqueue and then check the state. At least one of them sees the other's write, so no wake-up is lost.
         Interlocked.Exchange(ref _state, wantsSubmits ? WaitsForAll : WaitsForCommands);
         var isEmpty = Commands.Reader.Count == 0 && (!wantsSubmits || Submits.Reader.Count == 0)
             && Volatile.Read(ref _urgent) == _urgentTaken;
@@ -152,31 +151,31 @@ internal sealed unsafe class Mailbox
         return isEmpty;
     }
 
-    /// <summary>Ring thread, after it waited.</summary>
+    /// <summary>Marks the ring thread as busy after a wait.</summary>
     public void EndWait() => Volatile.Write(ref _state, Busy);
 
-    /// <summary>Ring thread: takes note of having been woken.</summary>
+    /// <summary>Resets the eventfd after a wake-up. Called on the ring thread.</summary>
     public void ClearWake()
     {
         ulong count;
         _ = Libc.Read(Descriptor, &count, sizeof(ulong));
     }
 
-    /// <summary>Wakes the loop if it waits.</summary>
+    /// <summary>Wakes the ring loop if it is waiting.</summary>
     public void Wake()
     {
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _state) != Busy && Interlocked.Exchange(ref _state, Busy) != Busy) Ring();
     }
 
-    /// <summary>Wakes the loop if it waits for messages.</summary>
+    /// <summary>Wakes the ring loop if it is waiting and can accept client messages.</summary>
     public void WakeForSubmit()
     {
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _state) == WaitsForAll && Interlocked.CompareExchange(ref _state, Busy, WaitsForAll) == WaitsForAll) Ring();
     }
 
-    /// <summary>Ring thread, at its end: refuses what comes from now on and answers what is still there.</summary>
+    /// <summary>Rejects further work and fails everything that is still queued. Called by the ring thread as it exits.</summary>
     public void Close(RingStoppedException reason)
     {
         Submits.Writer.TryComplete();
@@ -197,6 +196,6 @@ internal sealed unsafe class Mailbox
     private void Ring()
     {
         ulong one = 1;
-        _ = Libc.Write(Descriptor, &one, sizeof(ulong)); // fails only when the counter is full, and then the loop is awake anyway
+        _ = Libc.Write(Descriptor, &one, sizeof(ulong)); // Fails only if the eventfd counter is full, in which case the loop wakes anyway.
     }
 }

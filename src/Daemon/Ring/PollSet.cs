@@ -2,27 +2,27 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The descriptors one turn of the loop waits on. Filled anew each turn: a few stores, and nobody has to keep it in step.</summary>
+/// <summary>The descriptors that one ring loop iteration polls. The set is rebuilt in every iteration, which is cheap and avoids keeping it in sync with the sockets.</summary>
 internal sealed unsafe class PollSet(int capacity) : IDisposable
 {
     private readonly Libc.PollEntry* _entries = (Libc.PollEntry*)NativeMemory.AllocZeroed((nuint)(capacity * sizeof(Libc.PollEntry)));
     private int _count;
 
-    /// <summary>Forgets all entries.</summary>
+    /// <summary>Removes all descriptors from the set.</summary>
     public void Clear() => _count = 0;
 
-    /// <summary>Adds a descriptor; the answer is its place for <see cref="Returned"/>.</summary>
+    /// <summary>Adds a descriptor and returns its index for use with <see cref="Returned"/>.</summary>
     public int Add(int descriptor, short events)
     {
-        if (_count == capacity) throw new InvalidOperationException($"more than {capacity} descriptors to wait on");
+        if (_count == capacity) throw new InvalidOperationException($"the poll set is limited to {capacity} descriptors");
         _entries[_count] = new Libc.PollEntry { Descriptor = descriptor, Events = events };
         return _count++;
     }
 
-    /// <summary>What the last wait found for an entry; 0 = nothing.</summary>
+    /// <summary>Returns the events (revents) that the last wait reported for an entry, or 0 if there were none.</summary>
     public short Returned(int place) => _entries[place].Returned;
 
-    /// <summary>Waits until something is ready or the time is over; null waits for ever. An interrupted wait is an early one.</summary>
+    /// <summary>Blocks until a descriptor is ready or the timeout expires. A null timeout waits indefinitely. Returns early if interrupted by a signal.</summary>
     public void Wait(long? nanoseconds)
     {
         int ready;

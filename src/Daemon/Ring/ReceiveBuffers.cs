@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Native memory for one batch of received datagrams; shared by all links of a node, since only one is read at a time.</summary>
+/// <summary>Native memory for one batch of received datagrams. All links of a node share it, because only one link is read at a time.</summary>
 internal sealed unsafe class ReceiveBuffers : IDisposable
 {
-    /// <summary>Messages taken by one system call; each may hold up to 64 KiB of datagrams that the kernel put together.</summary>
+    /// <summary>The maximum number of messages per recvmmsg call. Each message can hold up to 64 KiB of datagrams that the kernel coalesced.</summary>
     public const int Capacity = 16;
 
-    /// <summary>Bytes of one message: more than any UDP payload.</summary>
+    /// <summary>The buffer size for one message, which exceeds the largest possible UDP payload.</summary>
     public const int MessageBytes = 64 * 1024;
 
     private const int ControlBytes = 64;
@@ -37,7 +37,7 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
         }
     }
 
-    /// <summary>Receives what is there, without waiting. Negative: nothing, and errno says why.</summary>
+    /// <summary>Receives the queued messages without blocking and returns their count. A negative result means that nothing was received, with the reason in errno.</summary>
     public int Receive(int descriptor)
     {
         for (var i = 0; i < Capacity; i++)
@@ -50,17 +50,17 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
         return Libc.ReceiveBatch(descriptor, _headers, Capacity, Libc.MsgDontWait, null);
     }
 
-    /// <summary>The bytes of one received message: one datagram, or several of <see cref="SegmentBytes"/> each.</summary>
+    /// <summary>Returns the bytes of one received message, which is a single datagram or several datagrams of <see cref="SegmentBytes"/> bytes each.</summary>
     public ReadOnlySpan<byte> Bytes(int message) => new(_memory + (message * MessageBytes), (int)_headers[message].Length);
 
-    /// <summary>True when the message did not fit and is of no use.</summary>
+    /// <summary>Returns true if the message did not fit into its buffer and is therefore unusable.</summary>
     public bool IsTruncated(int message) => (_headers[message].Header.Flags & Libc.MsgTrunc) != 0;
 
-    /// <summary>Where it came from; false when the kernel gave no address of ours.</summary>
+    /// <summary>Reads the source address of a message. Returns false if it is not an IPv4 or IPv6 address.</summary>
     public bool TrySource(int message, out WireAddress source) =>
         WireAddress.TryRead(new ReadOnlySpan<byte>(_names + (message * NameBytes), (int)Math.Min(_headers[message].Header.NameLength, NameBytes)), out source);
 
-    /// <summary>Bytes of each datagram in the message (the last may be shorter): what UDP_GRO reported, else the whole message.</summary>
+    /// <summary>Returns the size of each datagram in a message (the last may be shorter). This is the size that UDP_GRO reported, or else the size of the whole message.</summary>
     public int SegmentBytes(int message)
     {
         ref var header = ref _headers[message].Header;

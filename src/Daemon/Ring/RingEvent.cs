@@ -4,18 +4,18 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Something for the log, with its time.</summary>
+/// <summary>A timestamped event from the ring thread, for the log.</summary>
 internal abstract record RingEvent(Instant Now)
 {
-    /// <summary>A view was installed.</summary>
+    /// <summary>A membership view was installed.</summary>
     public sealed record View(Totem.View Value, Instant Now) : RingEvent(Now);
 
-    /// <summary>A verdict about quorum.</summary>
+    /// <summary>The node reported a new quorum state.</summary>
     public sealed record Quorum(QuorumState State, Instant Now) : RingEvent(Now);
 
-    /// <summary>Reported by the node.</summary>
+    /// <summary>An event that the node's protocol core reported.</summary>
     public sealed record OfNode(NodeFact Fact, Instant Now) : RingEvent(Now);
 
-    /// <summary>Reported by the host.</summary>
+    /// <summary>An event that the ring thread's I/O layer reported.</summary>
     public sealed record OfHost(RingHostFact Fact, Instant Now) : RingEvent(Now);
 }

@@ -7,24 +7,24 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Why the ring thread ended.</summary>
-/// <param name="Code">0 after a clean leave; 70 our mistake (broken invariant, unexpected exception), 74 the state directory cannot be written.</param>
-/// <param name="Message">For the operator: what happened, to whom, what was done, what to do.</param>
+/// <summary>The reason why the ring thread stopped.</summary>
+/// <param name="Code">The exit code: 0 after a graceful leave, 70 for an internal error (a violated invariant or an unexpected exception), 74 if the state directory cannot be written.</param>
+/// <param name="Message">The message for the operator. It states what happened, which node is affected, how the daemon reacted and what to do next.</param>
 internal sealed record RingExit(int Code, string Message);
 
-/// <summary>What a query sees on the ring thread. Copy what you need; keep no reference.</summary>
-/// <param name="Node">The node, to be read only.</param>
-/// <param name="Now">The present.</param>
-/// <param name="Io">Counters by link.</param>
-/// <param name="Tripwires">Nodes with an established tripwire.</param>
-/// <param name="Turns">Turns of the loop since the start.</param>
+/// <summary>The state that a query can read on the ring thread. Copy the values that you need, and do not keep references.</summary>
+/// <param name="Node">The protocol core. A query must not modify it.</param>
+/// <param name="Now">The current time.</param>
+/// <param name="Io">The socket counters, indexed by link.</param>
+/// <param name="Tripwires">The nodes with an established tripwire connection.</param>
+/// <param name="Turns">The number of ring loop iterations since the start.</param>
 internal readonly record struct RingView(MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> Io, NodeSet Tripwires, long Turns);
 
-/// <summary>Owns a node on one dedicated thread: feeds it datagrams, ticks and commands, executes its effects.</summary>
-/// <remarks>All public members may be called from any thread. Callbacks come on the ring thread and must not block.</remarks>
+/// <summary>Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.</summary>
+/// <remarks>All public members are thread-safe. Callbacks run on the ring thread and must not block.</remarks>
 internal sealed class RingHost : IReservationSink, IAsyncDisposable
 {
-    /// <summary>Longest freeze that can be asked for.</summary>
+    /// <summary>The longest freeze that fault injection can request.</summary>
     public static readonly TimeSpan FreezeMax = TimeSpan.FromMinutes(10);
 
     private readonly TaskCompletionSource<RingExit> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,20 +39,20 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         _loop = new RingLoop(options, start, ciphers, Clock, _mailbox, observer, reservations, this, ports);
     }
 
-    /// <summary>The clock of this host.</summary>
+    /// <summary>The monotonic clock that the ring thread uses.</summary>
     public MonotonicClock Clock { get; } = new();
 
-    /// <summary>Clients that the ring thread listens to itself; null: it listens to none.</summary>
+    /// <summary>The local client sockets that the ring thread polls directly, or null if the transport has none.</summary>
     public ClientSockets? Clients => _loop.Clients;
 
-    /// <summary>Completes when the ring thread has ended, cleanly or not; never faults. A daemon exits with its code.</summary>
+    /// <summary>Completes when the ring thread has stopped for any reason, and never faults. The daemon exits with the result's code.</summary>
     public Task<RingExit> Completion => _completion.Task;
 
-    /// <summary>Once <see cref="Completion"/> has ended: no ring sequence above this one was used.</summary>
+    /// <summary>An upper bound on the ring sequence numbers that the node has used. Valid once <see cref="Completion"/> has completed.</summary>
     public ulong HighestSequence { get; private set; }
 
-    /// <summary>Binds the links, builds the node and starts the thread.</summary>
-    /// <exception cref="LinkBindException">No link at all can be bound (exit code 74): names each address and errno.</exception>
+    /// <summary>Binds the links, creates the node and starts the ring thread.</summary>
+    /// <exception cref="LinkBindException">No link can be bound (exit code 74). The message lists each address with its errno.</exception>
     public static RingHost Start(RingHostOptions options, NodeStart start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations)
     {
         var host = Open(options, start, ciphers, observer, reservations);
@@ -60,14 +60,14 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         return host;
     }
 
-    /// <summary>As <see cref="Start"/>, but leaves it to the caller to give it a thread, by <see cref="Run"/>.</summary>
-    /// <param name="options">Settings.</param>
-    /// <param name="start">Of the node.</param>
-    /// <param name="ciphers">Seal and open.</param>
-    /// <param name="observer">Sees what the node reports.</param>
-    /// <param name="reservations">Makes durable what must be.</param>
-    /// <param name="ports">In place of sockets.</param>
-    /// <exception cref="LinkBindException">No link at all can be bound.</exception>
+    /// <summary>Creates a host like <see cref="Start"/>, but without starting a thread. The caller must call <see cref="Run"/> on a thread of its own.</summary>
+    /// <param name="options">The addresses and limits of the ring thread.</param>
+    /// <param name="start">The initial configuration and state of the node.</param>
+    /// <param name="ciphers">Encrypts and authenticates datagrams.</param>
+    /// <param name="observer">Receives the node's events.</param>
+    /// <param name="reservations">Writes the node's durable state to disk.</param>
+    /// <param name="ports">A transport to use instead of real sockets, or null.</param>
+    /// <exception cref="LinkBindException">No link can be bound.</exception>
     public static RingHost Open(RingHostOptions options, NodeStart start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingPorts? ports = null)
     {
         var host = new RingHost(options, start, ciphers, observer, reservations, ports);
@@ -84,14 +84,14 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         return host;
     }
 
-    /// <summary>Lays a message down for the ring thread without waking it, so that a batch costs one wake-up; false when the queue is full or the thread has ended. The memory must stay unchanged until the sink is called.</summary>
-    /// <remarks><see cref="WakeForSubmits"/> must follow, and before anything that waits for one of the messages.</remarks>
+    /// <summary>Queues a message without waking the ring thread, so that a batch needs only one wake-up. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
+    /// <remarks>Call <see cref="WakeForSubmits"/> afterwards, and before waiting for any of the queued messages.</remarks>
     public bool TryQueue(in Submission submission) => _mailbox.Submits.Writer.TryWrite(submission);
 
-    /// <summary>Wakes the ring thread for what was queued.</summary>
+    /// <summary>Wakes the ring thread to process the queued messages.</summary>
     public void WakeForSubmits() => _mailbox.WakeForSubmit();
 
-    /// <summary>Hands a message to the ring thread; false when the queue is full or the thread has ended. The memory must stay unchanged until the sink is called.</summary>
+    /// <summary>Queues a message and wakes the ring thread. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
     public bool TrySubmit(in Submission submission)
     {
         if (!TryQueue(submission)) return false;
@@ -99,24 +99,24 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         return true;
     }
 
-    /// <summary>Hands a message to the ring thread, waiting for room. Cancelling stops the waiting; the message was then not handed over.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Queues a message for the ring thread, waiting while the queue is full. If the wait is cancelled, the message is not queued.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public ValueTask SubmitAsync(in Submission submission, CancellationToken cancellationToken) =>
         TrySubmit(submission) ? ValueTask.CompletedTask : WaitAndSubmitAsync(submission, cancellationToken);
 
-    /// <summary>Payload bytes laid down that the ring thread has not taken yet; see <see cref="Mailbox.SubmitBytesMax"/>.</summary>
+    /// <summary>The queued payload bytes that the ring thread has not consumed yet. See <see cref="Mailbox.SubmitBytesMax"/>.</summary>
     public long QueuedBytes => _mailbox.SubmitBytes;
 
-    /// <summary>Leave cleanly; <see cref="Completion"/> then ends with code 0. Repeated calls do nothing.</summary>
+    /// <summary>Leaves the cluster gracefully, after which <see cref="Completion"/> completes with code 0. Repeated calls have no effect.</summary>
     public void Leave() => _mailbox.Leave();
 
-    /// <summary>Runs <paramref name="read"/> on the ring thread and returns what it returns: the way to status and counters.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Runs <paramref name="read"/> on the ring thread and returns its result. Use it to read status and counters.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task<T> QueryAsync<T>(Func<RingView, T> read, CancellationToken cancellationToken) =>
         ActAsync(loop => read(loop.View), cancellationToken);
 
-    /// <summary>Runs <paramref name="act"/> on the ring thread and returns what it returns. Cancelling stops the waiting; what was asked for may still happen.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Runs <paramref name="act"/> on the ring thread and returns its result. Cancellation only ends the wait, so the function may still run.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<T> ActAsync<T>(Func<RingLoop, T> act, CancellationToken cancellationToken)
     {
         var call = new Call<T>(act);
@@ -124,8 +124,8 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         return await call.Result.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Leaves something for the ring thread to do, and waits for no more than room for it.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Queues a command for the ring thread. Waits for space in the queue, but not for the command to run.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async ValueTask PostAsync(RingCommand command, CancellationToken cancellationToken)
     {
         try
@@ -140,8 +140,8 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         _mailbox.Wake();
     }
 
-    /// <summary>As the other, where there is nothing to return.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Runs an action on the ring thread and waits for it to finish. Cancellation only ends the wait, so the action may still run.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task ActAsync(Action<RingLoop> act, CancellationToken cancellationToken) => ActAsync(
         loop =>
         {
@@ -150,31 +150,31 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         },
         cancellationToken);
 
-    /// <summary>What the witness says to this node; null: nothing any more. Cancelling stops the waiting; the node may still be told.</summary>
-    /// <param name="answer">Said again with each renewal.</param>
-    /// <param name="until">End of a grant, by <see cref="BootClock"/>. The ring thread ends it then, whatever has become of the caller.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Passes the witness's latest response to the node. Cancellation only ends the wait, so the node may still receive the response.</summary>
+    /// <param name="answer">The response, passed again on every renewal. Null if there is no longer a valid response.</param>
+    /// <param name="until">The expiry of the vote grant on the <see cref="BootClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task TellWitnessAsync(WitnessAnswer? answer, Instant until, CancellationToken cancellationToken) =>
         ActAsync(loop => loop.TellWitness(answer, until), cancellationToken);
 
-    /// <summary>Replaces all injected faults.</summary>
+    /// <summary>Replaces all fault injection rules.</summary>
     /// <exception cref="InvalidOperationException">The daemon was started without --allow-fault-injection.</exception>
-    /// <exception cref="ArgumentException">A rule names a node that is not configured, or a loss outside 0 to 1.</exception>
+    /// <exception cref="ArgumentException">A rule names a node that is not configured, or its loss probability is not between 0 and 1.</exception>
     public Task SetFaults(IReadOnlyList<FaultRule> rules, CancellationToken cancellationToken)
     {
         CheckFaultsAllowed();
         foreach (var rule in rules)
         {
-            if (!(rule.Loss is >= 0 and <= 1)) throw new ArgumentException($"a loss of {rule.Loss} is not between 0 and 1", nameof(rules));
+            if (!(rule.Loss is >= 0 and <= 1)) throw new ArgumentException($"the loss probability must be between 0 and 1, but is {rule.Loss}", nameof(rules));
         }
 
         return ActAsync(loop => loop.SetFaults([.. rules]), cancellationToken);
     }
 
-    /// <summary>Stops the ring thread for a while, as a stalled machine would. Returns when the thread is about to stop.</summary>
+    /// <summary>Suspends the ring thread to simulate a stalled host. Completes just before the thread is suspended.</summary>
     /// <exception cref="InvalidOperationException">The daemon was started without --allow-fault-injection.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">Not positive, or beyond <see cref="FreezeMax"/>.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The duration is not positive or exceeds <see cref="FreezeMax"/>.</exception>
     public Task Freeze(TimeSpan duration, CancellationToken cancellationToken)
     {
         CheckFaultsAllowed();
@@ -191,14 +191,14 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     void IReservationSink.ReservationFailed(string message) => _mailbox.ReservationFailed(message);
 
-    /// <summary>Stops the thread without leaving (tests; a daemon leaves). The sockets close, so peers see the process as gone.</summary>
+    /// <summary>Stops the ring thread without leaving the cluster gracefully, as tests do. The sockets close, so peers see a process crash.</summary>
     public async ValueTask DisposeAsync()
     {
         _mailbox.Stop();
         await Completion;
     }
 
-    /// <summary>What the ring thread does from its start to its end. Once, on a thread of its own.</summary>
+    /// <summary>The body of the ring thread. Call it once, on a dedicated thread.</summary>
     public void Run()
     {
         var exit = _loop.Run();
@@ -211,7 +211,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         }
         catch (Exception error)
         {
-            exit = new RingExit(ExitCode.Internal, $"{exit.Message} Answering what still waited failed: {error}");
+            exit = new RingExit(ExitCode.Internal, $"{exit.Message} Rejecting the pending requests also failed: {error}");
         }
 
         _completion.SetResult(exit);
@@ -219,7 +219,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     private async ValueTask WaitAndSubmitAsync(Submission submission, CancellationToken cancellationToken)
     {
-        _mailbox.WakeForSubmit();   // what fills the queue may have been laid down without waking
+        _mailbox.WakeForSubmit();   // The messages that fill the queue may have been queued without a wake-up.
         try
         {
             await _mailbox.Submits.Writer.WriteAsync(submission, cancellationToken);
@@ -237,10 +237,10 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     private void CheckFaultsAllowed()
     {
         if (!_options.AllowFaultInjection)
-            throw new InvalidOperationException("faults cannot be injected: this daemon was started without --allow-fault-injection");
+            throw new InvalidOperationException("fault injection is disabled: this daemon was started without --allow-fault-injection");
     }
 
-    /// <summary>A function called on the ring thread for somebody who awaits its result.</summary>
+    /// <summary>A command that runs a function on the ring thread and passes its result to an awaiting caller.</summary>
     private sealed class Call<T>(Func<RingLoop, T> function) : RingCommand
     {
         private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -256,7 +256,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
             catch (Exception error)
             {
                 _result.TrySetException(error);
-                if (error is InvariantBrokenException) throw; // that concerns the node, not only the asker
+                if (error is InvariantBrokenException) throw; // A violated invariant must stop the node, not just fail the caller.
             }
         }
 
@@ -264,8 +264,8 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     }
 }
 
-/// <summary>The ring thread has ended; nothing can be asked of it any more.</summary>
+/// <summary>Thrown when a request cannot be processed because the ring thread has stopped.</summary>
 internal sealed class RingStoppedException(string message) : Exception(message);
 
-/// <summary>No link can be bound.</summary>
+/// <summary>Thrown when none of the node's link addresses can be bound.</summary>
 internal sealed class LinkBindException(string message) : Exception(message);

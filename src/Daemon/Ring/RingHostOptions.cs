@@ -3,38 +3,38 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The addresses of one configured node, in the order of its links (A first).</summary>
-/// <param name="Node">The node.</param>
-/// <param name="Links">One address and port per link; the port serves UDP datagrams and TCP tripwires.</param>
+/// <summary>The addresses of one configured node, in link order (link A first).</summary>
+/// <param name="Node">The id of the node.</param>
+/// <param name="Links">One address and port per link. The same port number is used for UDP datagrams and TCP tripwires.</param>
 internal sealed record RingPeer(NodeId Node, IReadOnlyList<IPEndPoint> Links);
 
-/// <summary>Immutable settings of the thread that owns a node.</summary>
+/// <summary>The immutable settings of the ring thread.</summary>
 internal sealed record RingHostOptions
 {
-    /// <summary>All nodes configured at the start with their addresses, this node included; each has the same number of links.</summary>
+    /// <summary>All nodes that are configured at startup, including the local node, with their addresses. Every node has the same number of links.</summary>
     public required IReadOnlyList<RingPeer> Peers { get; init; }
 
-    /// <summary>This node.</summary>
+    /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>Pace at which a lost tripwire is connected again; the link_down of the timing profile.</summary>
+    /// <summary>The interval between attempts to reconnect a tripwire. The daemon uses link_down from the timing profile.</summary>
     public TimeSpan TripwireRetry { get; init; } = TimeSpan.FromMilliseconds(600);
 
-    /// <summary>Pace at which a link that could not be bound is tried again.</summary>
+    /// <summary>The interval between attempts to bind a link that failed to bind.</summary>
     public TimeSpan BindRetry { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>True only with --allow-fault-injection: opens <see cref="RingHost.SetFaults"/> and <see cref="RingHost.Freeze"/>.</summary>
+    /// <summary>Enables <see cref="RingHost.SetFaults"/> and <see cref="RingHost.Freeze"/>. True only with --allow-fault-injection.</summary>
     public bool AllowFaultInjection { get; init; }
 
-    /// <summary>Seed of the random drops of injected faults.</summary>
+    /// <summary>The random seed for injected packet loss.</summary>
     public int FaultSeed { get; init; }
 
-    /// <summary>Submits waiting for the ring thread; when it is full <see cref="RingHost.TrySubmit"/> refuses and <see cref="RingHost.SubmitAsync"/> waits.</summary>
+    /// <summary>The capacity of the ring thread's submission queue. When it is full, <see cref="RingHost.TrySubmit"/> fails and <see cref="RingHost.SubmitAsync"/> waits.</summary>
     public int SubmitCapacity { get; init; } = 4096;
 
-    /// <summary>Submits taken in one turn of the loop, so that datagrams never wait long behind them.</summary>
+    /// <summary>The maximum number of client messages processed per loop iteration, so that they never delay incoming datagrams for long.</summary>
     public int SubmitsPerTurn { get; init; } = 512;
 
-    /// <summary>Payload bytes taken in one turn of the loop.</summary>
+    /// <summary>The limit on the client payload bytes processed per loop iteration.</summary>
     public int SubmitBytesPerTurn { get; init; } = 1024 * 1024;
 }

@@ -5,7 +5,7 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>What the node asks for, done.</summary>
+/// <summary>Executes the side effects that the node requests, such as sending datagrams and persisting state.</summary>
 internal sealed partial class RingLoop : INodeEffects
 {
     INodeObserver INodeEffects.Observer => Observer;

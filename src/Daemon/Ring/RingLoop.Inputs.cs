@@ -5,21 +5,21 @@ using Membership.Quorum;
 namespace Membership.Daemon.Ring;
 
 /// <content>
-/// What is done around each input of the node. Before it: the votes of the witness end with their time. The node itself goes by the clock of the ring, which stands still while the machine is suspended; the witness's does not.
-/// After it: how long the node has worked. Nothing but this thread passes the token on, so an input that takes long delays the whole ring.
+/// The steps that surround every input to the node. Before an input, an expired witness grant is revoked. The node cannot do that itself, because its clock stops while the host is suspended and the witness's clock does not.
+/// After an input, its CPU time is recorded. Only this thread forwards the token, so a slow input delays the whole ring.
 /// </content>
 internal sealed partial class RingLoop
 {
     private readonly InputMeter _meter = new();
     private TimeSpan _linkDown;
-    private Instant _votesEnd = Instant.Never;   // by BootClock
+    private Instant _votesEnd = Instant.Never;   // Measured on the BootClock.
 
-    /// <summary>What the witness says to this node; see <see cref="RingHost.TellWitnessAsync"/>.</summary>
+    /// <summary>Passes the witness's latest response to the node. See <see cref="RingHost.TellWitnessAsync"/>.</summary>
     public void TellWitness(WitnessAnswer? answer, Instant until)
     {
         var isGranted = answer is { IsGranted: true };
         _votesEnd = isGranted ? until : Instant.Never;
-        _node.OnWitness(_now, isGranted ? answer! with { Until = _now + (until - BootClock.Now) } : answer, this);   // not null: it grants
+        _node.OnWitness(_now, isGranted ? answer! with { Until = _now + (until - BootClock.Now) } : answer, this);   // A grant implies a non-null response.
     }
 
     private void BeginInput()
@@ -29,7 +29,7 @@ internal sealed partial class RingLoop
         _meter.Begin(_now);
     }
 
-    /// <summary>Returns the time at its end.</summary>
+    /// <summary>Finishes measuring an input and returns the time at which it ended.</summary>
     private Instant EndInput()
     {
         var ended = _clock.Now;
@@ -37,7 +37,7 @@ internal sealed partial class RingLoop
         return ended;
     }
 
-    /// <summary>A command may have fed the node, or only looked at it.</summary>
+    /// <summary>Finishes measuring a command. A command that gave the node no input is recorded as a query.</summary>
     private void EndCommand()
     {
         if (_meter.End(_clock.Now) is { } processor) TellTime(_node.LastInput.At == _now ? Describe.Of(_node.LastInput) : "query", processor);

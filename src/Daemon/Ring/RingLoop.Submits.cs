@@ -4,10 +4,10 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Ring;
 
-/// <content>Messages of clients on their way into the node.</content>
+/// <content>Passes queued client messages to the node.</content>
 internal sealed partial class RingLoop
 {
-    /// <summary>Feeds messages, at most a bounded number and size a turn. Where the turn is over or the node's queue is full the rest of a submission is held, and those behind it wait in their channel.</summary>
+    /// <summary>Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send queue is full, the rest of the current submission is held and later ones stay in the channel.</summary>
     private void TakeSubmits()
     {
         BeginInput();
@@ -32,7 +32,7 @@ internal sealed partial class RingLoop
             EndInput();
         }
 
-        _hasMoreWork = _isHolding ? submits > 0 : _mailbox.Submits.Reader.Count > 0;   // what was taken may have made room: alone on a ring no token comes to say so
+        _hasMoreWork = _isHolding ? submits > 0 : _mailbox.Submits.Reader.Count > 0;   // Sending may have freed queue space, and on a single-node ring no token arrives to trigger a retry.
     }
 
     private SendResult Submit(in Submission message)
@@ -46,7 +46,7 @@ internal sealed partial class RingLoop
                 SubmitStatus.TooLarge => GroupStatus.TooLarge,
                 SubmitStatus.QueueFull => GroupStatus.QueueFull,
                 SubmitStatus.NotRunning => GroupStatus.NotRunning,
-                _ => throw new UnreachableException($"submit answered {result.Status}"),
+                _ => throw new UnreachableException($"unexpected submit status: {result.Status}"),
             },
             result.Counter);
     }

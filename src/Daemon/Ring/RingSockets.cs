@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The UDP sockets and tripwires of a node, waited for together. Ring thread only, after <see cref="Open"/>.</summary>
+/// <summary>The real network transport of a node. Polls its UDP sockets, tripwires and local client sockets together. After <see cref="Open"/>, use only on the ring thread.</summary>
 internal sealed class RingSockets : IRingPorts
 {
     private readonly DatagramIo _io;

@@ -4,19 +4,19 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>A message on its way to the ring thread, and small ones that go with it: handing each over by itself would cost more than ordering it.</summary>
-/// <param name="Payload">Unchanged until the sink is called for the last of them.</param>
-/// <param name="Level">Guarantee asked for.</param>
-/// <param name="Slot">0: the raw ring; otherwise the membership whose group it is for.</param>
-/// <param name="Sink">Learns the answers.</param>
-/// <param name="Tag">Tells the sink which message; one higher for each that follows.</param>
-/// <param name="Following">Their payloads as they lie in a request: well-formed protobuf fields of bytes, and nothing else.</param>
+/// <summary>A message queued for the ring thread, optionally followed by further small messages. Queuing each small message separately would cost more than ordering it.</summary>
+/// <param name="Payload">The current message. Its memory must not change until the sink is called for the last message of the submission.</param>
+/// <param name="Level">The requested delivery guarantee.</param>
+/// <param name="Slot">The slot of the sender's group membership, or 0 for a raw ring message that belongs to no group.</param>
+/// <param name="Sink">Receives the result of each message.</param>
+/// <param name="Tag">Identifies the current message to the sink. It increases by one for each following message.</param>
+/// <param name="Following">The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.</param>
 internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitSink Sink, ulong Tag, ReadOnlyMemory<byte> Following = default)
 {
-    /// <summary>The memory that it keeps in use.</summary>
+    /// <summary>The number of payload bytes that this submission keeps in use.</summary>
     public readonly int Bytes => Payload.Length + Following.Length;
 
-    /// <summary>Tells the sink what became of <see cref="Payload"/>. True: the next message has taken its place.</summary>
+    /// <summary>Reports the result of <see cref="Payload"/> to the sink and advances to the next message. Returns false if there is none.</summary>
     public bool Answer(SendResult result)
     {
         Sink.Submitted(Tag, result, isLast: Following.IsEmpty);
@@ -28,7 +28,7 @@ internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Le
         return true;
     }
 
-    /// <summary>The ring thread has ended: none of them is sent.</summary>
+    /// <summary>Fails all remaining messages because the ring thread has stopped.</summary>
     public void Refuse()
     {
         while (Answer(new SendResult(GroupStatus.NotRunning, 0))) { }

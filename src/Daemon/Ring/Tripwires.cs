@@ -4,13 +4,12 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>
-/// Silent TCP connections to the ring neighbours on the links' port numbers. No byte is ever sent or read: all they do is break. When a process
-/// dies its kernel closes them, and the neighbours know within a millisecond that something happened.
+/// Maintains tripwires: idle TCP connections to the ring neighbours, on the same port numbers as the links. They carry no data and exist only to detect crashes. When a process dies, its kernel closes the connections, and the neighbours notice within a millisecond.
 /// </summary>
 /// <remarks>
-/// Ring thread only, all descriptors are behind one in the loop's wait. A broken connection is a hint (anybody could forge a reset), never a verdict.
-/// Connections to nodes that are no longer neighbours are kept while they last: closing them would alarm a healthy peer.
-/// Limits: one outgoing and one accepted connection per configured node, within room for as many nodes as there can be; a newer accepted one replaces the older, others are closed at once.
+/// Use only on the ring thread. All descriptors share one epoll instance, which the ring loop polls. A closed connection is only a hint and never proof of a failure, because anyone can forge a TCP reset.
+/// Connections to former neighbours stay open, because closing them would look like a crash to a healthy peer.
+/// Each configured node has at most one outgoing and one accepted connection, in arrays sized for the largest cluster. A newly accepted connection replaces the node's older one. Connections from other sources are closed immediately.
 /// </remarks>
 internal sealed unsafe class Tripwires : IDisposable
 {
@@ -18,19 +17,19 @@ internal sealed unsafe class Tripwires : IDisposable
 
     private const uint Breaks = Libc.EpollIn | Libc.EpollRdHup;
 
-    /// <summary>Without traffic the other kernel is asked after this time, and so many questions in a row without an answer break the connection: a machine that is gone has none left after 7 s.</summary>
+    /// <summary>The idle time before the first TCP keepalive probe. With three unanswered probes one second apart, a connection to a dead host closes after 7 s.</summary>
     private const int KeepAliveSeconds = 4;
 
     private const int KeepAliveCount = 3;
 
-    /// <summary>Connections accepted from one listener in one turn.</summary>
+    /// <summary>The maximum number of connections accepted from one listener per loop iteration.</summary>
     private const int AcceptsPerTurn = 16;
 
     private readonly IReadOnlyList<AddressBook> _books;
     private readonly TimeSpan _retry;
     private readonly TimeSpan _bindRetry;
     private readonly Listener[] _listeners;
-    private readonly Epoll _epoll = new(LinkId.Max + (2 * NodeTable.Max));   // all that can be open
+    private readonly Epoll _epoll = new(LinkId.Max + (2 * NodeTable.Max));   // The maximum number of open descriptors.
     private Outgoing[] _outgoing = NoneOutgoing();
     private Accepted[] _accepted = NoneAccepted();
     private int _self;
@@ -57,10 +56,10 @@ internal sealed unsafe class Tripwires : IDisposable
         Established,
     }
 
-    /// <summary>Can be read from when there is something to <see cref="Collect"/>.</summary>
+    /// <summary>The epoll descriptor, which becomes readable when <see cref="Collect"/> has events to process.</summary>
     public int Descriptor => _epoll.Descriptor;
 
-    /// <summary>Nodes with an established connection of either direction, for status and tests.</summary>
+    /// <summary>The nodes with an established incoming or outgoing connection. Used for status and tests.</summary>
     public NodeSet Established
     {
         get
@@ -76,7 +75,7 @@ internal sealed unsafe class Tripwires : IDisposable
         }
     }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must be called next.</summary>
     public Instant NextDeadline
     {
         get
@@ -91,14 +90,14 @@ internal sealed unsafe class Tripwires : IDisposable
         }
     }
 
-    /// <summary>Whom to keep a connection to from now on.</summary>
+    /// <summary>Sets the ring neighbours to which outgoing connections are maintained.</summary>
     public void SetNeighbours(Instant now, NodeSet neighbours)
     {
         foreach (var position in neighbours - _neighbours) _outgoing[position].Next = now;
         _neighbours = neighbours.Without(_self);
     }
 
-    /// <summary>Goes on with other nodes. Connections to those that stay are kept, whatever their addresses are now; those to others are closed.</summary>
+    /// <summary>Applies a new node table. Keeps the connections to remaining nodes, even if their addresses changed, and closes those to removed nodes.</summary>
     public void Reconfigure(NodeTable before, NodeTable nodes)
     {
         var (outgoing, accepted) = (_outgoing, _accepted);
@@ -117,10 +116,10 @@ internal sealed unsafe class Tripwires : IDisposable
         }
 
         (_neighbours, _self, _nodes) = (neighbours, nodes.Position(before[_self]), nodes.Count);
-        foreach (var wire in accepted.Where(static wire => wire.Descriptor >= 0).OrderByDescending(static wire => wire.Owner)) Keep(wire, before, nodes);   // those of unknown owners take what is left
+        foreach (var wire in accepted.Where(static wire => wire.Descriptor >= 0).OrderByDescending(static wire => wire.Owner)) Keep(wire, before, nodes);   // Connections from unidentified peers get the remaining slots.
     }
 
-    /// <summary>Listens and connects where that is due.</summary>
+    /// <summary>Retries the listeners and outgoing connections that are due.</summary>
     public void OnTick(Instant now, IDatagramReader reader)
     {
         if (now >= _nextListen) Listen(now, reader);
@@ -134,7 +133,7 @@ internal sealed unsafe class Tripwires : IDisposable
         }
     }
 
-    /// <summary>Looks at what has happened; the answer is whose established connection broke.</summary>
+    /// <summary>Processes the pending socket events and returns the nodes whose established connection closed.</summary>
     public NodeSet Collect(Instant now)
     {
         var ready = _epoll.Look();
@@ -160,7 +159,7 @@ internal sealed unsafe class Tripwires : IDisposable
             broken = broken.With(i);
         }
 
-        // Last: what is accepted here may get the number of a descriptor that was ready and is closed.
+        // Accept last, because a new connection may reuse the number of a descriptor that was reported ready and then closed above.
         for (var link = 0; link < _listeners.Length; link++)
         {
             if (ready.Contains(_listeners[link].Descriptor)) Accept(link, now);
@@ -169,7 +168,7 @@ internal sealed unsafe class Tripwires : IDisposable
         return broken;
     }
 
-    /// <summary>Closes everything: what the kernel does when the process dies.</summary>
+    /// <summary>Closes all listeners and connections, just as the kernel does when the process dies.</summary>
     public void Dispose()
     {
         for (var i = 0; i < _listeners.Length; i++) Close(ref _listeners[i].Descriptor);
@@ -182,7 +181,7 @@ internal sealed unsafe class Tripwires : IDisposable
         _epoll.Dispose();
     }
 
-    /// <summary>Opens the listeners that are not open; a failed one is tried again, and told about once per errno.</summary>
+    /// <summary>Opens the listeners that are not open yet. A failure is retried later, and is reported again only when the errno changes.</summary>
     public void Listen(Instant now, IDatagramReader reader)
     {
         _nextListen = Instant.Never;
@@ -240,7 +239,7 @@ internal sealed unsafe class Tripwires : IDisposable
             {
                 if (Libc.Errno == Libc.Eagain) return;
 
-                // Out of descriptors, say: the caller stays in the queue and the listener stays ready, so waiting on it now would spin.
+                // After an error such as running out of descriptors, the connection stays in the backlog and the listener stays ready. Polling it now would busy-loop.
                 _epoll.Forget(_listeners[link].Descriptor);
                 _acceptAgain = now + _retry;
                 return;
@@ -271,8 +270,7 @@ internal sealed unsafe class Tripwires : IDisposable
         else _accepted[slot] = wire;
     }
 
-    /// <summary>The slot of a known owner is its position. Where several nodes share one address the owner is unknown and any free slot serves:
-    /// such a connection is held for the other side's sake.</summary>
+    /// <summary>Returns the slot for an accepted connection. An identified peer uses its node table position. If several nodes share an IP address, the peer is unknown and any free slot is used; the connection is then kept only so that the peer can detect a crash of this node.</summary>
     private int SlotFor(int owner)
     {
         if (owner == _self) return AddressBook.Nobody;
@@ -285,7 +283,7 @@ internal sealed unsafe class Tripwires : IDisposable
         return AddressBook.Nobody;
     }
 
-    /// <summary>Begins to connect on the next link in turn; what has not come about until the next attempt is given up.</summary>
+    /// <summary>Starts connecting to a peer, rotating through the links. An attempt that has not succeeded by the next retry is abandoned.</summary>
     private void Connect(Instant now, int position)
     {
         ref var wire = ref _outgoing[position];
@@ -295,7 +293,7 @@ internal sealed unsafe class Tripwires : IDisposable
         wire.Descriptor = Open(book[position].Family);
         if (wire.Descriptor < 0) return;
 
-        // From this link's own address (any port), so that the peer recognises the caller.
+        // Bind to this link's local address, with any port, so that the peer can identify this node.
         var own = stackalloc byte[Libc.AddressBytes];
         (book[_self] with { Port = 0 }).Write(new Span<byte>(own, Libc.AddressBytes));
         var isBound = Libc.Bind(wire.Descriptor, own, (uint)book[_self].Length) == 0;
@@ -310,7 +308,7 @@ internal sealed unsafe class Tripwires : IDisposable
         wire.Stage = Stage.Connecting;
     }
 
-    /// <summary>The kernels ask each other now and then: so a connection to a machine without power breaks, and one that stays although the node is silent tells of a frozen process.</summary>
+    /// <summary>Enables TCP keepalive, so that a connection to a powered-off host closes. A connection that stays open while the node is silent then indicates a frozen process.</summary>
     private static void KeepAlive(int descriptor)
     {
         Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoKeepAlive, 1);

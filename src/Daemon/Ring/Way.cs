@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>How a node is reached: through one of this node's sockets, at an address of its own.</summary>
-/// <param name="Socket">The link whose socket it is.</param>
-/// <param name="Address">Of the other node.</param>
+/// <summary>The route to a peer: the local socket to send from and the peer's address.</summary>
+/// <param name="Socket">The link whose local socket is used.</param>
+/// <param name="Address">The peer's IP address and port.</param>
 internal readonly record struct Way(LinkId Socket, WireAddress Address);

@@ -4,28 +4,28 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>An address and port in the form the kernel speaks, comparable without allocation.</summary>
+/// <summary>An IP address and port that converts to and from a native sockaddr and can be compared without allocation.</summary>
 /// <param name="Address">The IPv6 address, or the IPv4 address mapped into ::ffff:0:0/96.</param>
-/// <param name="Port">UDP or TCP port.</param>
-/// <param name="IsV6">Which family.</param>
-/// <param name="Scope">Interface of a link-local IPv6 address; 0 otherwise. Used for sending, never for comparing.</param>
+/// <param name="Port">The UDP or TCP port.</param>
+/// <param name="IsV6">True for IPv6, false for IPv4.</param>
+/// <param name="Scope">The interface index of a link-local IPv6 address, or 0. Used for sending, but ignored when matching peers.</param>
 internal readonly record struct WireAddress(UInt128 Address, ushort Port, bool IsV6, uint Scope)
 {
     private const ulong V4Prefix = 0xffff_0000_0000;
 
-    /// <summary>The socket family.</summary>
+    /// <summary>The socket address family, AF_INET or AF_INET6.</summary>
     public int Family => IsV6 ? Libc.AfInet6 : Libc.AfInet;
 
-    /// <summary>Bytes of the kernel's structure for this family.</summary>
+    /// <summary>The size of the native sockaddr for this address family, in bytes.</summary>
     public int Length => IsV6 ? Libc.AddressBytes : 16;
 
-    /// <summary>The same address, whatever the port.</summary>
+    /// <summary>Returns true if the IP addresses are equal, ignoring the port.</summary>
     public bool IsSameHost(in WireAddress other) => Address == other.Address && IsV6 == other.IsV6;
 
-    /// <summary>The same address and port.</summary>
+    /// <summary>Returns true if both the IP address and the port are equal.</summary>
     public bool IsSamePlace(in WireAddress other) => Port == other.Port && IsSameHost(other);
 
-    /// <summary>The wire form of a configured address.</summary>
+    /// <summary>Converts a configured endpoint.</summary>
     public static WireAddress From(IPEndPoint endPoint)
     {
         Span<byte> bytes = stackalloc byte[16];
@@ -35,7 +35,7 @@ internal readonly record struct WireAddress(UInt128 Address, ushort Port, bool I
             : new WireAddress(V4Prefix | BinaryPrimitives.ReadUInt32BigEndian(bytes[..written]), (ushort)endPoint.Port, false, 0);
     }
 
-    /// <summary>Reads what the kernel wrote; false when it is of neither family.</summary>
+    /// <summary>Parses a native sockaddr. Returns false if it is neither IPv4 nor IPv6.</summary>
     public static bool TryRead(ReadOnlySpan<byte> sockaddr, out WireAddress address)
     {
         address = default;
@@ -53,7 +53,7 @@ internal readonly record struct WireAddress(UInt128 Address, ushort Port, bool I
         return true;
     }
 
-    /// <summary>Writes the kernel's structure.</summary>
+    /// <summary>Writes the address as a native sockaddr.</summary>
     public void Write(Span<byte> sockaddr)
     {
         sockaddr[..Libc.AddressBytes].Clear();
@@ -69,7 +69,7 @@ internal readonly record struct WireAddress(UInt128 Address, ushort Port, bool I
         BitConverter.TryWriteBytes(sockaddr[24..], Scope);
     }
 
-    /// <summary>As an operator writes it.</summary>
+    /// <summary>Formats the address and port in the usual text notation.</summary>
     public override string ToString()
     {
         Span<byte> bytes = stackalloc byte[16];
