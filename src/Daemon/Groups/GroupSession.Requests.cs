@@ -101,7 +101,7 @@ internal sealed partial class GroupSession
     private ValueTask HandleAsync(SessionRequest asked, CancellationToken cancellationToken)
     {
         if (asked.Send is { } send) return SendAsync(send, cancellationToken);
-        var request = asked.Message!;   // one of the two is there
+        var request = asked.Message!;   // A request that is not a plain send always has a parsed message.
         switch (request.RequestCase)
         {
             case Proto.GroupRequest.RequestOneofCase.Send: return SendAsync(SendBatch.Of(request.Send), cancellationToken);

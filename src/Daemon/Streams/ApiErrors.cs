@@ -7,25 +7,25 @@ using Membership.Links;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>What services throw: a status, a sentence for people, a word and facts for programs. The words are part of the API.</summary>
+/// <summary>Creates the errors that gRPC services throw. Each has a status, a message for people, and an error code with metadata for programs. The error codes are part of the public API.</summary>
 internal static class ApiErrors
 {
-    /// <summary>What senders are told when their node leaves.</summary>
+    /// <summary>The error message that senders receive when their node leaves the cluster.</summary>
     public const string LeavingSentence = "this node is leaving the cluster. Messages without a receipt were not sent: send them through another node.";
 
-    /// <summary>The ring thread has ended.</summary>
+    /// <summary>Creates the DAEMON_STOPPED error, which means that the ring thread has stopped.</summary>
     public static RpcException Stopped(string why) => RichError.Of(StatusCode.Unavailable, "DAEMON_STOPPED", why).ToException();
 
-    /// <summary>What the ring thread answers; a client is told when that has ended.</summary>
-    /// <exception cref="RpcException">The ring thread has ended.</exception>
+    /// <summary>Awaits a result from the ring thread, and converts a stopped ring thread into a gRPC error for the client.</summary>
+    /// <exception cref="RpcException">The ring thread has stopped.</exception>
     public static async Task<T> OrStopped<T>(this Task<T> answer)
     {
         await ((Task)answer).OrStopped();
         return await answer;
     }
 
-    /// <summary>As the other, where there is nothing to return.</summary>
-    /// <exception cref="RpcException">The ring thread has ended.</exception>
+    /// <summary>Awaits an operation on the ring thread, and converts a stopped ring thread into a gRPC error for the client.</summary>
+    /// <exception cref="RpcException">The ring thread has stopped.</exception>
     public static async Task OrStopped(this Task answer)
     {
         try
@@ -38,23 +38,23 @@ internal static class ApiErrors
         }
     }
 
-    /// <summary>The node leaves.</summary>
+    /// <summary>Creates the NODE_LEAVING error, which means that this node is leaving the cluster.</summary>
     public static RpcException Leaving(string why) => RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", why).ToException();
 
-    /// <summary>A request that can never be right.</summary>
+    /// <summary>Creates an INVALID_ARGUMENT error for a request that is invalid regardless of the cluster's state.</summary>
     public static RpcException Invalid(string reason, string message) => RichError.Of(StatusCode.InvalidArgument, reason, message).ToException();
 
-    /// <summary>The configured node of a number.</summary>
-    /// <exception cref="RpcException">There is none.</exception>
+    /// <summary>Returns the id of the configured node with the given number.</summary>
+    /// <exception cref="RpcException">No node with that number is configured.</exception>
     public static NodeId FindNode(ClusterConfiguration configuration, uint number)
     {
         if (configuration.Nodes.FirstOrDefault(node => node.Id.Value == number) is { } known) return known.Id;
         var nodes = string.Join(", ", configuration.Nodes.Select(node => $"{node.Id} ({node.Name})"));
         throw RichError.Of(
-            StatusCode.NotFound, "NODE_NOT_FOUND", $"node {number} is not configured; configured are {nodes}.", ("node", number.ToString(CultureInfo.InvariantCulture))).ToException();
+            StatusCode.NotFound, "NODE_NOT_FOUND", $"node {number} is not configured. The configured nodes are {nodes}.", ("node", number.ToString(CultureInfo.InvariantCulture))).ToException();
     }
 
-    /// <summary>A place that is not there, or not there any more.</summary>
+    /// <summary>Creates an OUT_OF_RANGE error for a log position or revision that does not exist yet or is no longer available.</summary>
     public static RpcException OutOfRange(string reason, string message, params (string Name, string Value)[] facts) =>
         RichError.Of(StatusCode.OutOfRange, reason, message, facts).ToException();
 }

@@ -3,20 +3,20 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>The clients that were cut off because they did not read: when the last one was, and a line in the log for each. One for all services; any thread.</summary>
-/// <remarks>Clients that come back only to be cut off again cannot fill the log: see <see cref="LineFolding"/>.</remarks>
+/// <summary>Logs each client that is disconnected for reading too slowly, and remembers when that last happened. Shared by all services. Thread-safe.</summary>
+/// <remarks>Repeated lines are collapsed (see <see cref="LineFolding"/>), so a client that keeps reconnecting cannot flood the log.</remarks>
 internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
 {
-    /// <summary>More groups of one client are counted, not named.</summary>
+    /// <summary>The maximum number of a client's groups that a log line names. Further groups are only counted.</summary>
     public const int GroupsNamedMax = 8;
 
-    /// <summary>Why a reader is cut off that the writer of its log has overtaken.</summary>
-    public const string Overtaken = "the reader was too slow: what it should read next is overwritten.";
+    /// <summary>The disconnect reason for a client whose unread events were overwritten in the log.</summary>
+    public const string Overtaken = "the client read too slowly, and its unread events were overwritten.";
 
-    /// <summary>Why a client is cut off that takes nothing.</summary>
-    /// <param name="what">What it did: <c>did not read</c>.</param>
-    /// <param name="time">For so long.</param>
-    public static string Stalled(string what, TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"the client {what} for {time.TotalSeconds} s while events waited for it.");
+    /// <summary>Formats the disconnect reason for a client that has stopped reading.</summary>
+    /// <param name="what">A verb phrase that describes the client's behaviour, such as <c>did not read</c>.</param>
+    /// <param name="time">How long the client was stalled.</param>
+    public static string Stalled(string what, TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"the client {what} for {time.TotalSeconds} s while events were pending.");
 
     private static readonly TimeSpan FlushPace = TimeSpan.FromSeconds(1);
 
@@ -24,7 +24,7 @@ internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
     private readonly LineFolding _folding = new(time);
     private long? _last;
 
-    /// <summary>Since the last one; null: there was none.</summary>
+    /// <summary>The time since a slow client was last disconnected, or null if none was.</summary>
     public TimeSpan? Since
     {
         get
@@ -33,12 +33,12 @@ internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
         }
     }
 
-    /// <summary>A client is cut off now.</summary>
-    /// <param name="open">Its stream.</param>
-    /// <param name="who">The client.</param>
-    /// <param name="what">What it loses: <c>its watch of group g</c>.</param>
-    /// <param name="why">One sentence.</param>
-    /// <param name="then">What the client has to do to go on: another one, without its full stop.</param>
+    /// <summary>Records and logs that a slow client is being disconnected.</summary>
+    /// <param name="open">The client's stream, which is then counted as disconnected for slowness.</param>
+    /// <param name="who">The identity of the client.</param>
+    /// <param name="what">A noun phrase for the stream that the client loses, such as <c>its watch of group g</c>.</param>
+    /// <param name="why">The reason for the disconnection, as one sentence.</param>
+    /// <param name="then">How the client can recover, without the final full stop.</param>
     public void Add(StreamGate.OpenStream open, string who, string what, string why, string then)
     {
         open.CutOff();
@@ -49,7 +49,7 @@ internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
         }
     }
 
-    /// <summary>Groups as the log names them: sorted, the first of them.</summary>
+    /// <summary>Formats a list of groups for the log. The list is sorted and truncated to the first few names.</summary>
     public static string Name(IReadOnlyCollection<string> groups)
     {
         if (groups.Count == 0) return "no group";
@@ -59,7 +59,7 @@ internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
 
     IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
-    /// <summary>Tells what was folded when it is due, and the rest when it is cancelled.</summary>
+    /// <summary>Periodically logs the summaries of collapsed lines, and flushes the remaining ones when cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(FlushPace, time);
@@ -69,7 +69,7 @@ internal sealed class ClientCuts(ILogger logger, TimeProvider time) : IAbility
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
         TellFolded(static folding => folding.All());
     }

@@ -1,20 +1,20 @@
 namespace Membership.Daemon.Streams;
 
-/// <summary>Whether a client was cut off, and why. Any thread.</summary>
-/// <param name="signal">Wakes the task that writes to it.</param>
+/// <summary>Records whether and why the daemon disconnected a slow client. Thread-safe.</summary>
+/// <param name="signal">Wakes the task that writes to the client.</param>
 internal sealed class CutState(BatchSignal signal)
 {
     private readonly TaskCompletionSource _cut = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _reason;
 
-    /// <summary>Ends when the client is cut off.</summary>
+    /// <summary>Completes when the client is disconnected.</summary>
     public Task Task => _cut.Task;
 
-    /// <summary>Why it was cut off; null while it is not.</summary>
+    /// <summary>The reason for the disconnection, or null if the client has not been disconnected.</summary>
     public string? Reason => Volatile.Read(ref _reason);
 
-    /// <summary>Cuts it off, unless it is.</summary>
-    /// <param name="reason">One sentence.</param>
+    /// <summary>Disconnects the client. Only the first call has an effect.</summary>
+    /// <param name="reason">The reason for the disconnection, as one sentence.</param>
     public void CutOff(string reason)
     {
         if (Interlocked.CompareExchange(ref _reason, reason, null) is not null) return;
@@ -23,12 +23,12 @@ internal sealed class CutState(BatchSignal signal)
     }
 }
 
-/// <summary>A stream to a client that is cut off when it does not read.</summary>
+/// <summary>A client stream that is disconnected if the client stops reading.</summary>
 internal interface IStallable
 {
-    /// <summary>Bytes of the log not given to the client yet. Any thread.</summary>
+    /// <summary>The bytes of the log that have not been sent to the client yet. Can be read on any thread.</summary>
     long UnreadBytes { get; }
 
-    /// <summary>Cuts the client off where it has not taken anything for too long. Any thread.</summary>
+    /// <summary>Disconnects the client if it has not read anything for too long. Thread-safe.</summary>
     void CheckStall();
 }

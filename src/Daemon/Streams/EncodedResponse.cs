@@ -3,10 +3,10 @@ using Grpc.Core;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>A response that is bytes already.</summary>
+/// <summary>A gRPC response that is already serialized.</summary>
 internal sealed class EncodedResponse
 {
-    /// <summary>Copies the bytes into a call.</summary>
+    /// <summary>The gRPC marshaller, which copies the serialized bytes into the call. Supports only serialization.</summary>
     public static readonly Marshaller<EncodedResponse> Marshaller = Marshallers.Create<EncodedResponse>(
         (response, context) =>
         {
@@ -14,16 +14,16 @@ internal sealed class EncodedResponse
             context.GetBufferWriter().Write(response.Bytes.Span);
             context.Complete();
         },
-        _ => throw new NotSupportedException("only ever sent"));
+        _ => throw new NotSupportedException("encoded responses can only be serialized"));
 
-    /// <summary>The bytes; unchanged until the write has ended.</summary>
+    /// <summary>The serialized response. The bytes must not change until the write has completed.</summary>
     public ReadOnlyMemory<byte> Bytes { get; set; }
 }
 
-/// <summary>Binds a service as generated code does; a derived one replaces single methods.</summary>
+/// <summary>A gRPC service binder that forwards every method to another binder. A subclass overrides it to replace individual methods.</summary>
 internal abstract class ForwardingBinder(ServiceBinderBase inner) : ServiceBinderBase
 {
-    /// <summary>What is bound to.</summary>
+    /// <summary>The binder to which methods are forwarded.</summary>
     protected ServiceBinderBase Inner { get; } = inner;
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
@@ -38,7 +38,7 @@ internal abstract class ForwardingBinder(ServiceBinderBase inner) : ServiceBinde
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
         Inner.AddMethod(method, handler);
 
-    /// <summary>The same method with responses that are bytes already.</summary>
+    /// <summary>Returns a copy of a method definition whose responses are pre-serialized bytes.</summary>
     protected static Method<TRequest, EncodedResponse> Encoded<TRequest, TResponse>(Method<TRequest, TResponse> method) =>
         new(method.Type, method.ServiceName, method.Name, method.RequestMarshaller, EncodedResponse.Marshaller);
 }

@@ -1,43 +1,43 @@
 namespace Membership.Daemon.Streams;
 
-/// <summary>Something with a number that rises by one.</summary>
+/// <summary>A history entry with a consecutive revision number.</summary>
 internal interface IRevisioned
 {
-    /// <summary>Counts its kind at this daemon from 1.</summary>
+    /// <summary>The entry's number among the entries of its kind in this daemon, starting at 1.</summary>
     ulong Revision { get; }
 }
 
-/// <summary>The last entries of a kind, by revision. Written by the ring thread, read by anybody.</summary>
+/// <summary>A bounded history of the most recent entries, indexed by revision. Written by the ring thread and readable on any thread.</summary>
 internal abstract class History<T>
     where T : class, IRevisioned
 {
-    /// <summary>Entries kept.</summary>
+    /// <summary>The number of entries that the history retains.</summary>
     public const int Max = 1024;
 
     private readonly T?[] _entries = new T?[Max];
     private readonly BatchSignal _signal = new();
     private ulong _last;
 
-    /// <summary>Revision of the newest entry; 0 before the first.</summary>
+    /// <summary>The revision of the newest entry, or 0 if the history is empty.</summary>
     public ulong LastRevision => Volatile.Read(ref _last);
 
-    /// <summary>Lowest revision still kept; 0 while there is none.</summary>
+    /// <summary>The oldest revision that is still retained, or 0 if the history is empty.</summary>
     public ulong OldestRevision => LastRevision <= Max ? Math.Min(1, LastRevision) : LastRevision - Max + 1;
 
-    /// <summary>The newest entry, or null before the first.</summary>
+    /// <summary>The newest entry, or null if the history is empty.</summary>
     public T? Current => Find(LastRevision);
 
-    /// <summary>Wakes whoever waits for an entry. Ring thread, once per batch with entries.</summary>
+    /// <summary>Wakes the tasks that are waiting for a new entry. The ring thread calls it once per batch that added entries.</summary>
     public void Publish() => _signal.Raise();
 
-    /// <summary>The entry of a revision, or null when there is none yet or no longer.</summary>
+    /// <summary>Returns the entry with the given revision, or null if it does not exist yet or is no longer retained.</summary>
     public T? Find(ulong revision)
     {
         var entry = Volatile.Read(ref _entries[revision % Max]);
         return entry?.Revision == revision ? entry : null;
     }
 
-    /// <summary>Waits until there is a later entry than <paramref name="revision"/>.</summary>
+    /// <summary>Waits until the history has an entry newer than <paramref name="revision"/>.</summary>
     public async ValueTask WaitAsync(ulong revision, CancellationToken cancellationToken)
     {
         while (LastRevision <= revision)
@@ -48,10 +48,10 @@ internal abstract class History<T>
         }
     }
 
-    /// <summary>Revision of the next entry. Ring thread only.</summary>
+    /// <summary>The revision that the next entry must have. Read only on the ring thread.</summary>
     protected ulong NextRevision => _last + 1;
 
-    /// <summary>Adds the entry of <see cref="NextRevision"/>. Ring thread only.</summary>
+    /// <summary>Appends an entry, whose revision must be <see cref="NextRevision"/>. Call only on the ring thread.</summary>
     protected void Append(T entry)
     {
         Volatile.Write(ref _entries[entry.Revision % Max], entry);

@@ -2,20 +2,20 @@ using System.Collections.Concurrent;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Changes of the cluster under way, by number, and who waits for them. Any thread.</summary>
+/// <summary>Tracks cluster changes that are in progress, by tag, so that callers can await their results. Thread-safe.</summary>
 internal sealed class PendingChanges
 {
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<string?>> _waiting = new();
     private ulong _lastTag;
 
-    /// <summary>Expects one more: its tag, and a task that ends with null when it took effect, or with why it did not.</summary>
+    /// <summary>Registers a change under a new tag. The returned task yields null if the change took effect, and the error message otherwise.</summary>
     public (ulong Tag, Task<string?> Done) Expect()
     {
         var tag = Interlocked.Increment(ref _lastTag);
         return (tag, Expect(tag));
     }
 
-    /// <summary>Expects one that has its number from elsewhere.</summary>
+    /// <summary>Registers a change whose tag the caller has assigned.</summary>
     public Task<string?> Expect(ulong tag)
     {
         var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -23,10 +23,10 @@ internal sealed class PendingChanges
         return done.Task;
     }
 
-    /// <summary>What became of it is of no interest any more.</summary>
+    /// <summary>Unregisters a change whose result is no longer needed.</summary>
     public void Forget(ulong tag) => _waiting.TryRemove(tag, out _);
 
-    /// <summary>What became of it. Ring thread.</summary>
+    /// <summary>Completes a change with its error message, or with null for success. Called on the ring thread.</summary>
     public void Done(ulong tag, string? error)
     {
         if (_waiting.TryRemove(tag, out var waiting)) waiting.TrySetResult(error);

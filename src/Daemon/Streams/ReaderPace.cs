@@ -2,30 +2,29 @@ using Membership.Links;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>A reader whose place in a <see cref="RecordRing"/> the ring thread can see.</summary>
+/// <summary>A reader whose offset in a <see cref="RecordRing"/> is visible to the ring thread, for backpressure.</summary>
 internal interface IPacedReader
 {
-    /// <summary>Offset of the first record not read yet; <see cref="long.MaxValue"/> when there is none. Any thread, a moment old.</summary>
+    /// <summary>The offset of the first unread record, or <see cref="long.MaxValue"/> if there is none. Can be read on any thread and may be slightly stale.</summary>
     long Unread { get; }
 }
 
-/// <summary>Tells the ring thread how hard to stand back so that readers that are busy reading are not overtaken by the writer.</summary>
+/// <summary>Computes how much the ring thread should throttle itself so that it does not overwrite records that active readers still need.</summary>
 /// <remarks>
-/// The ring thread runs at a high priority and can order messages faster than the threads of its clients get to take them; while it stands back a token that
-/// comes waits for it, so the whole ring slows down to what the readers manage. Only a reader that moves counts: one that has taken less than
-/// <see cref="StepsPerLog"/>th of the log within <see cref="Patience"/> is left behind, and cut off when it is overtaken or has stalled for too long.
-/// Readers that are less than <see cref="HoldFrom"/> of a log behind cost nothing but the look at their place, once every <see cref="StepsPerLog"/>th of the log.
+/// The ring thread runs at high priority and can order messages faster than the client threads can consume them. While it pauses, the token waits, so the whole ring slows to the speed of the readers.
+/// Only readers that make progress count. A reader that consumes less than 1/<see cref="StepsPerLog"/> of the log within <see cref="Patience"/> is ignored, and is disconnected once it is overrun or has stalled for too long.
+/// While all readers lag by less than <see cref="HoldFrom"/> of the log, the only cost is one check of their offsets per 1/<see cref="StepsPerLog"/> of the log.
 /// </remarks>
-/// <param name="log">What is read.</param>
+/// <param name="log">The log that the readers consume.</param>
 internal sealed class ReaderPace(RecordRing log)
 {
-    /// <summary>The readers are looked at each time so many parts of the log have been written.</summary>
+    /// <summary>The number of times that the readers' offsets are checked while one full log is written.</summary>
     public const int StepsPerLog = 256;
 
-    /// <summary>From here on (part of the log that is unread) the writer is held: what is unread has to wait, and every millisecond of it is latency.</summary>
+    /// <summary>The unread fraction of the log above which the writer is throttled. It is small because any backlog adds directly to delivery latency.</summary>
     public const double HoldFrom = 1.0 / 64;
 
-    /// <summary>A reader that has not moved by one step for so long is not waited for.</summary>
+    /// <summary>A reader that has not advanced by one step for this long no longer throttles the writer.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly Lock _changing = new();
@@ -33,7 +32,7 @@ internal sealed class ReaderPace(RecordRing log)
     private double _lookedAt;
     private bool _isHolding;
 
-    /// <summary>Pays attention to a reader until what is returned is disposed. Any thread.</summary>
+    /// <summary>Tracks a reader until the returned registration is disposed. Thread-safe.</summary>
     public IDisposable Add(IPacedReader reader)
     {
         var place = new Place(this, log, reader);
@@ -41,7 +40,7 @@ internal sealed class ReaderPace(RecordRing log)
         return place;
     }
 
-    /// <summary>From 0 (almost always) to 1 (what is unread fills the log): how much of the longest pause to stand back before more is written. Writer only, after each batch.</summary>
+    /// <summary>Returns the fraction of the maximum pause that the writer should wait, from 0 (the normal case) to 1 (the whole log is unread). Only the writer may call it, after each batch.</summary>
     public double Pressure(Instant now)
     {
         var written = log.Spent(long.MaxValue);
@@ -50,7 +49,7 @@ internal sealed class ReaderPace(RecordRing log)
         var behind = 0.0;
         foreach (var place in Volatile.Read(ref _places)) behind = Math.Max(behind, place.Behind(written, now));
         _isHolding = behind > HoldFrom;
-        return _isHolding ? Math.Min((behind - HoldFrom) / (1 - HoldFrom), 1) : 0;   // little at first, so that the writer settles where readers keep up
+        return _isHolding ? Math.Min((behind - HoldFrom) / (1 - HoldFrom), 1) : 0;   // Rises gradually, so that the writer settles at a rate that readers can sustain.
     }
 
     private void Remove(Place place)
@@ -58,13 +57,13 @@ internal sealed class ReaderPace(RecordRing log)
         lock (_changing) Volatile.Write(ref _places, [.. _places.Where(other => other != place)]);
     }
 
-    /// <summary>What the writer remembers of a reader.</summary>
+    /// <summary>The writer's record of one reader's progress.</summary>
     private sealed class Place(ReaderPace pace, RecordRing log, IPacedReader reader) : IDisposable
     {
-        private double _step = double.NegativeInfinity;   // where it was when it last moved by a step
+        private double _step = double.NegativeInfinity;   // The reader's position when it last advanced by a full step.
         private Instant _steppedAt;
 
-        /// <summary>Part of the log this reader has not read; 0 when it is not to be waited for.</summary>
+        /// <summary>Returns the fraction of the log that this reader has not read, or 0 if the reader has stalled and must not throttle the writer.</summary>
         public double Behind(double written, Instant now)
         {
             var unread = reader.Unread;

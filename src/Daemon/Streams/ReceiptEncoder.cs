@@ -2,12 +2,12 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Writes receipts straight into the bytes of a MulticastResponse (membership.proto). One per stream; not thread-safe.</summary>
+/// <summary>Serializes receipts directly into the wire format of a MulticastResponse (membership.proto). Each stream needs its own encoder. Not thread-safe.</summary>
 internal sealed class ReceiptEncoder() : ResponseEncoder(InitialBytes)
 {
-    private const int InitialBytes = 4096;   // most streams have few messages under way
+    private const int InitialBytes = 4096;   // Start small, because most streams have few messages in flight.
 
-    /// <summary>Adds receipts that are next in order, as many as there are and fit.</summary>
+    /// <summary>Adds as many available receipts as fit into the response, in submission order.</summary>
     public void Add(ReceiptWindow window)
     {
         while (!IsFull && window.TryTake(out var outcome))

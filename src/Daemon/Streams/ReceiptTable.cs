@@ -5,57 +5,57 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Which stream waits for which message of this node: the counter finds it. Ring thread only, but for <see cref="FailAll"/> after its end.</summary>
+/// <summary>Maps each in-flight message of this node, by its counter, to the stream that awaits its receipt. Use only on the ring thread, except for <see cref="FailAll"/> after that thread has stopped.</summary>
 internal sealed class ReceiptTable
 {
-    /// <summary>What the sender of a message without a number is told when its node leaves.</summary>
-    public const string NeverOrdered = "never ordered: this node left the cluster first, and no node has the message";
+    /// <summary>The failure text for a message that had no sequence number yet when its node left the cluster.</summary>
+    public const string NeverOrdered = "not sent: this node left the cluster before the message was ordered, so no node received it";
 
-    /// <summary>What the sender of a numbered message is told when its node has left without delivering it.</summary>
+    /// <summary>The failure text for a message that had a sequence number but was not delivered locally before its node left the cluster.</summary>
     public const string OrderedElsewhere =
-        "outcome unknown: the message was ordered, and the daemon left before it was delivered here; other members may have delivered it";
+        "outcome unknown: the message was ordered, but the daemon left the cluster before delivering it locally; other members may have delivered it";
 
-    /// <summary>What the senders of accepted messages are told when the ring thread ended in any other way than by leaving.</summary>
+    /// <summary>The failure text for accepted messages when the ring thread stops without a graceful leave.</summary>
     public const string Unknown =
-        "outcome unknown: the daemon stopped before the message was delivered here; other members may have it. Look for it in the order of another member before it is sent again";
+        "outcome unknown: the daemon stopped before delivering the message locally; other members may have received it. Check whether another member delivered it before you resend it";
 
-    /// <summary>What the sender of a message that was not handed to the ring thread any more is told when its node leaves.</summary>
-    public const string NotSent = "never ordered: this node is leaving the cluster, and the message was not sent";
+    /// <summary>The failure text for a message that did not reach the ring thread because the node is leaving the cluster.</summary>
+    public const string NotSent = "not sent: this node is leaving the cluster";
 
-    /// <summary>What the sender of a message to a group it is no longer in is told.</summary>
-    public const string NotJoined = "the session is not in the group, or is leaving it; the message was not sent";
+    /// <summary>The failure text for a message to a group of which the sender is not, or no longer, a member.</summary>
+    public const string NotJoined = "not sent: the session is not a member of the group, or is leaving it";
 
-    /// <summary>What the sender of a message that was overtaken by the end of its own membership is told.</summary>
-    public const string Dropped = "nobody gets it: the sender's membership had ended where the message was ordered";
+    /// <summary>The failure text for a message that was ordered after its sender's group membership had ended.</summary>
+    public const string Dropped = "not delivered to any member: the sender's group membership ended before the message was ordered";
 
     private const int InitialEntries = 4096;
 
     private readonly Dictionary<ulong, (Delivery Delivery, long Time)> _early = [];
     private readonly HashSet<ReceiptWindow> _touched = [];
     private Entry[] _entries = new Entry[InitialEntries];
-    private ReceiptWindow? _lastTouched;   // messages of one stream mostly follow each other
+    private ReceiptWindow? _lastTouched;   // Cached, because consecutive messages usually belong to the same stream.
     private ulong _lastExpected;
 
-    /// <param name="messageBytesMax">For the answer to a message that is too large.</param>
+    /// <param name="messageBytesMax">The maximum message size, which is quoted in the failure text for oversized messages.</param>
     public ReceiptTable(int messageBytesMax) =>
-        TooLarge = string.Create(CultureInfo.InvariantCulture, $"the message is longer than {messageBytesMax} bytes, the limit (ring.message_max of the configuration); it was not sent");
+        TooLarge = string.Create(CultureInfo.InvariantCulture, $"not sent: the message exceeds the limit of {messageBytesMax} bytes (ring.message_max in the configuration)");
 
-    /// <summary>What a message that is too large is answered.</summary>
+    /// <summary>The failure text for a message that exceeds the size limit.</summary>
     public string TooLarge { get; }
 
-    /// <summary>Why the ring thread did not take a message.</summary>
+    /// <summary>Returns the failure text for a message that the node rejected with the given status.</summary>
     public string WhyNot(GroupStatus status) => status switch
     {
         GroupStatus.TooLarge => TooLarge,
         GroupStatus.NotJoined => NotJoined,
-        GroupStatus.NotRunning => "never ordered: this node is leaving the cluster or has not started, and the message was not sent",
-        _ => throw new UnreachableException($"a send was answered {status}"),
+        GroupStatus.NotRunning => "not sent: this node is leaving the cluster or has not started yet",
+        _ => throw new UnreachableException($"unexpected send status: {status}"),
     };
 
-    /// <summary>Time of the input being worked on: CLOCK_MONOTONIC, nanoseconds.</summary>
+    /// <summary>The time of the input that the ring thread is processing, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long Now { get; set; }
 
-    /// <summary>A stream waits for a message.</summary>
+    /// <summary>Registers the stream that awaits the receipt of an accepted message.</summary>
     public void Expect(ulong counter, ReceiptWindow window, ulong tag)
     {
         _lastExpected = Math.Max(_lastExpected, counter);
@@ -69,7 +69,7 @@ internal sealed class ReceiptTable
         EntryOf(counter) = new Entry(window, counter, tag);
     }
 
-    /// <summary>A message of this node was delivered here.</summary>
+    /// <summary>Completes the receipt of a local message that has been delivered on this node.</summary>
     public void Delivered(in Delivery delivery, long time)
     {
         ref var entry = ref EntryOf(delivery.Counter);
@@ -79,13 +79,13 @@ internal sealed class ReceiptTable
             Touch(entry.Window);
             entry = default;
         }
-        else if (delivery.Counter > _lastExpected) _early[delivery.Counter] = (delivery, time);   // delivered inside its own submit
+        else if (delivery.Counter > _lastExpected) _early[delivery.Counter] = (delivery, time);   // The message was delivered during its submit call, before it could be registered.
     }
 
-    /// <summary>A message of this node will not be delivered.</summary>
+    /// <summary>Fails the receipt of a local message that was never ordered and will not be delivered.</summary>
     public void Failed(ulong counter, long time) => Fail(counter, NeverOrdered, time);
 
-    /// <summary>A message of this node was ordered, but nobody gets it.</summary>
+    /// <summary>Fails the receipt of a local message that was ordered but is not delivered to any member.</summary>
     public void DroppedHere(ulong counter, long time) => Fail(counter, Dropped, time);
 
     private void Fail(ulong counter, string why, long time)
@@ -97,14 +97,14 @@ internal sealed class ReceiptTable
         entry = default;
     }
 
-    /// <summary>A stream has something to read.</summary>
+    /// <summary>Marks a stream as having new receipts, so that it is woken at the end of the batch.</summary>
     public void Touch(ReceiptWindow window)
     {
         if (window != _lastTouched) _touched.Add(_lastTouched = window);
     }
 
-    /// <summary>Wakes the streams that have something to read.</summary>
-    /// <param name="wakes">Who wakes them; null: this call.</param>
+    /// <summary>Wakes the streams that have new receipts.</summary>
+    /// <param name="wakes">Collects the wake-ups for this ring loop iteration. If null, this method wakes the streams itself.</param>
     public void BatchEnd(TurnWakes? wakes = null)
     {
         if (_touched.Count == 0) return;
@@ -115,13 +115,13 @@ internal sealed class ReceiptTable
         }
         _touched.Clear();
         _lastTouched = null;
-        _early.Clear();   // whoever submitted has been told by now
+        _early.Clear();   // Every message submitted in this batch has been registered by now.
     }
 
-    /// <summary>This node has left. What it never ordered has been reported as failed; what still waits has a place in the order that it will not see.</summary>
+    /// <summary>Fails the remaining receipts as in doubt after this node has left the cluster. Unordered messages have already been failed, so the remaining ones were ordered but will not be delivered here.</summary>
     public void Left(long time) => FailAll(OrderedElsewhere, time);
 
-    /// <summary>Fails whatever still waits. Ring thread, or after the ring thread has ended.</summary>
+    /// <summary>Fails all pending receipts. Call it on the ring thread, or after that thread has stopped.</summary>
     public void FailAll(string why, long time)
     {
         foreach (ref var entry in _entries.AsSpan())
@@ -134,7 +134,7 @@ internal sealed class ReceiptTable
         BatchEnd();
     }
 
-    // Their number is a power of two.
+    // The mask works because the number of entries is a power of two.
     private ref Entry EntryOf(ulong counter) => ref _entries[counter & (ulong)(_entries.Length - 1)];
 
     private void Grow()

@@ -5,36 +5,36 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>What became of one message.</summary>
-/// <param name="Counter">Of this daemon's messages; 0 where it never reached the ring.</param>
-/// <param name="Failure">Null when it was delivered.</param>
-/// <param name="Ring">Of its place, with <paramref name="Seq"/> and <paramref name="Index"/>; only when delivered.</param>
-/// <param name="Seq">Its frame.</param>
-/// <param name="Index">Its place in the frame.</param>
-/// <param name="Time">CLOCK_MONOTONIC, nanoseconds.</param>
-/// <param name="IsSilent">Its sender wants to hear of failures only.</param>
+/// <summary>The result of sending one message, from which its receipt is built.</summary>
+/// <param name="Counter">The message's number in this daemon's message counter, or 0 if it never reached the ring.</param>
+/// <param name="Failure">The reason for the failure, or null if the message was delivered.</param>
+/// <param name="Ring">The ring that ordered the message. With <paramref name="Seq"/> and <paramref name="Index"/>, it gives the position in the total order. Set only for delivered messages.</param>
+/// <param name="Seq">The sequence number of the frame that carried the message.</param>
+/// <param name="Index">The index of the message within its frame.</param>
+/// <param name="Time">The time of the delivery or failure, in CLOCK_MONOTONIC nanoseconds.</param>
+/// <param name="IsSilent">True if the sender wants a receipt only on failure.</param>
 internal readonly record struct Outcome(ulong Counter, string? Failure, RingId Ring, ulong Seq, int Index, long Time, bool IsSilent)
 {
-    /// <summary>It failed here, and others may have delivered it.</summary>
+    /// <summary>True if the message was not delivered on this node but other nodes may have delivered it.</summary>
     public bool IsInDoubt => Failure is ReceiptTable.OrderedElsewhere or ReceiptTable.Unknown;
 }
 
-/// <summary>The messages of one stream that have no receipt yet, in order of submission.</summary>
+/// <summary>A sliding window of one stream's messages that are awaiting a receipt, in submission order.</summary>
 /// <remarks>
-/// Three parties, each with its own end: the reading task takes places and submits, the ring thread fills places, the writing task empties them in order.
-/// A full window stops the reading task, and thereby the client. Places come in blocks that exist only while they are in use, so that an idle stream costs next to nothing.
+/// Three parties use the window. The request reader task reserves slots and submits messages, the ring thread fills in the results, and the response writer task drains the slots in order.
+/// A full window blocks the request reader and therefore the client. Slots are allocated in blocks that exist only while in use, so an idle stream needs almost no memory.
 /// </remarks>
 internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : ISubmitSink
 {
-    /// <summary>Messages of one stream without receipt; the client waits beyond it.</summary>
+    /// <summary>The maximum number of messages per stream that can await a receipt. Beyond that, the client is blocked.</summary>
     public const int Capacity = 8192;
 
-    /// <summary>Payload bytes of one stream that may wait for the ring thread; one message may exceed it.</summary>
+    /// <summary>The maximum payload bytes that one stream may have queued for the ring thread. A single message may exceed it.</summary>
     public const int QueuedBytesMax = 8 * 1024 * 1024;
 
     private const int BlockPlaces = 512;
 
-    // One more than the capacity needs: the block being emptied is never the one being filled a round later.
+    // One spare block ensures that the block being drained is never the one being filled after a wraparound.
     private const int Blocks = Capacity / BlockPlaces + 1;
 
     private const int Waiting = 0;
@@ -46,28 +46,28 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
     private readonly BatchSignal _answered = new();
     private Place[]? _spare;
     private long _taken;
-    private long _queuedBytes;   // reading task: handed over since it last knew that nothing waits
+    private long _queuedBytes;   // Request reader: bytes submitted since it last saw that all its messages had been processed.
     private long _answers;
-    private long _answering;   // ring thread: answers of the submission at hand, counted with its last one
+    private long _answering;   // Ring thread: results of the current submission, published together with its last result.
     private long _drained;
-    private long _taking;   // writing task: what it has taken out, published by Release
+    private long _taking;   // Response writer: the slots drained so far, including those not yet published as free.
     private bool _complete;
 
-    /// <summary>Raised when <see cref="TryTake"/> may find something.</summary>
+    /// <summary>The signal that is raised when <see cref="TryTake"/> may have a new result.</summary>
     public BatchSignal Filled => filled;
 
-    /// <summary>True while <see cref="TakeAsync"/> would wait. Reading task only.</summary>
+    /// <summary>True while <see cref="TakeAsync"/> would have to wait. For the request reader task only.</summary>
     public bool IsFull => Room <= 0;
 
-    /// <summary>Places that can be taken without waiting. Reading task only.</summary>
+    /// <summary>The number of slots that can be reserved without waiting. For the request reader task only.</summary>
     public int Room => Capacity - (int)(_taken - Volatile.Read(ref _drained));
 
-    /// <summary>True once every place has been emptied and none will follow.</summary>
+    /// <summary>True once all slots have been drained and no more will be reserved.</summary>
     public bool HasEnded => Volatile.Read(ref _complete) && Volatile.Read(ref _drained) == Volatile.Read(ref _taken);
 
-    /// <summary>Takes the next place, waiting for one. Reading task only.</summary>
-    /// <param name="isSilent">Only a failure is worth a receipt.</param>
-    /// <param name="cancellationToken">Stops the waiting; no place was taken then.</param>
+    /// <summary>Reserves the next slot and returns its tag, waiting while the window is full. For the request reader task only.</summary>
+    /// <param name="isSilent">True if the sender wants a receipt only on failure.</param>
+    /// <param name="cancellationToken">Cancels the wait, in which case no slot is reserved.</param>
     public async ValueTask<ulong> TakeAsync(CancellationToken cancellationToken, bool isSilent = false)
     {
         while (IsFull)
@@ -80,7 +80,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         return (ulong)_taken - 1;
     }
 
-    /// <summary>Takes places that there is <see cref="Room"/> for, for small messages that are handed over with the one before. Reading task only.</summary>
+    /// <summary>Reserves slots for small messages that are submitted together with the previous message. The count must not exceed <see cref="Room"/>. For the request reader task only.</summary>
     public void Take(int places, int bytes, bool isSilent)
     {
         for (var place = (ulong)_taken; place < (ulong)(_taken + places); place++)
@@ -93,16 +93,16 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         Volatile.Write(ref _taken, _taken + places);
     }
 
-    /// <summary>No further place will be taken. Reading task only.</summary>
+    /// <summary>Signals that no more slots will be reserved. For the request reader task only.</summary>
     public void Complete()
     {
         Volatile.Write(ref _complete, true);
         filled.Raise();
     }
 
-    /// <summary>Waits until the ring thread has answered every message handed to it, so that what follows comes after them. Reading task only.</summary>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <param name="except">Places taken last whose messages have not been handed over yet.</param>
+    /// <summary>Waits until the ring thread has accepted or rejected every submitted message, so that a later request is ordered after them. For the request reader task only.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <param name="except">The number of most recently reserved slots whose messages have not been submitted yet.</param>
     public async ValueTask AllAnsweredAsync(CancellationToken cancellationToken, int except = 0)
     {
         while (Volatile.Read(ref _answers) < _taken - except)
@@ -113,12 +113,12 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         }
     }
 
-    /// <summary>Waits until the message of the place taken last may be handed over. Reading task only.</summary>
-    /// <remarks>What waits for the ring thread is limited in bytes too: a few thousand large messages would be the memory of the machine.</remarks>
-    /// <param name="host">Takes the messages; told of those laid down for it before they are waited for.</param>
-    /// <param name="tag">That place; refused when the waiting is cancelled.</param>
-    /// <param name="bytes">Of the message.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <summary>Waits until the stream's byte limit allows the message in the most recently reserved slot to be submitted. For the request reader task only.</summary>
+    /// <remarks>The queue is limited in bytes as well as in messages, because a few thousand large messages could exhaust the host's memory.</remarks>
+    /// <param name="host">The ring host, which is woken to process the queued messages before this method waits for them.</param>
+    /// <param name="tag">The message's slot. It is failed if the wait is cancelled.</param>
+    /// <param name="bytes">The payload size of the message.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async ValueTask WaitForRoomAsync(RingHost host, ulong tag, int bytes, CancellationToken cancellationToken)
     {
         if (_queuedBytes > 0 && _queuedBytes + bytes > QueuedBytesMax)
@@ -126,11 +126,11 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
             host.WakeForSubmits();
             try
             {
-                await AllAnsweredAsync(cancellationToken, except: 1);   // the place of this message is taken already
+                await AllAnsweredAsync(cancellationToken, except: 1);   // This message has a slot but has not been submitted yet.
             }
             catch (OperationCanceledException)
             {
-                Refuse(tag, ReceiptTable.NotSent, host.Clock.Absolute(host.Clock.Now));   // a place without an answer would keep the stream open for ever
+                Refuse(tag, ReceiptTable.NotSent, host.Clock.Absolute(host.Clock.Now));   // A slot without a result would keep the stream open forever.
                 throw;
             }
             _queuedBytes = 0;
@@ -138,7 +138,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         _queuedBytes += bytes;
     }
 
-    /// <summary>A message that never reached the ring. Reading task only.</summary>
+    /// <summary>Fails a message that never reached the ring thread. For the request reader task only.</summary>
     public void Refuse(ulong tag, string why, long time)
     {
         Fail(tag, 0, why, time);
@@ -165,7 +165,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         table.Touch(this);
     }
 
-    /// <summary>Its place in the order is known. Ring thread only.</summary>
+    /// <summary>Records that a message was delivered, with its position in the total order. Call only on the ring thread.</summary>
     public void Deliver(ulong tag, in Delivery delivery, long time)
     {
         ref var place = ref PlaceOf(tag);
@@ -177,7 +177,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         Volatile.Write(ref place.State, Delivered);
     }
 
-    /// <summary>It will never be delivered. Ring thread, or any thread once that has ended.</summary>
+    /// <summary>Records that a message will not be delivered on this node. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
     public void Fail(ulong tag, ulong counter, string why, long time)
     {
         ref var place = ref PlaceOf(tag);
@@ -187,7 +187,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         Volatile.Write(ref place.State, Refused);
     }
 
-    /// <summary>Takes out what became of the next message in order, if that is known. <see cref="Release"/> must follow a series of them. Writing task only.</summary>
+    /// <summary>Dequeues the result of the oldest message, if it is available. Call <see cref="Release"/> after a series of calls. For the response writer task only.</summary>
     public bool TryTake(out Outcome outcome)
     {
         outcome = default;
@@ -202,14 +202,14 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         return true;
     }
 
-    /// <summary>Takes out the messages that were delivered directly behind the one just taken, in the same frame, and returns how many they are. Writing task only.</summary>
+    /// <summary>Dequeues the messages that were delivered directly after the given one in the same frame, and returns their count. For the response writer task only.</summary>
     public int TakeFollowing(in Outcome first)
     {
         var count = 0;
         for (var taken = Volatile.Read(ref _taken); _taking < taken && first.Failure is null; count++)
         {
             ref var place = ref PlaceOf((ulong)_taking);
-            // Counters rise with the pieces of a frame, and a frame is delivered at one time.
+            // Counter and time need no comparison: the messages of a frame have consecutive counters and one delivery time.
             var follows = Volatile.Read(ref place.State) == Delivered && !place.IsSilent && place.Index == first.Index + count + 1 && place.Seq == first.Seq && place.Ring == first.Ring;
             if (!follows) break;
             Empty(ref place);
@@ -217,7 +217,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         return count;
     }
 
-    /// <summary>What was taken out makes room for new messages. Writing task only.</summary>
+    /// <summary>Frees the drained slots for new messages. For the response writer task only.</summary>
     public void Release()
     {
         if (_taking == _drained) return;
@@ -225,7 +225,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         _emptied.Raise();
     }
 
-    /// <summary>Waits until <see cref="TryTake"/> finds something; false once every place has been emptied and none will follow. Writing task only.</summary>
+    /// <summary>Waits until <see cref="TryTake"/> has a result. Returns false once all slots have been drained and no more will be reserved. For the response writer task only.</summary>
     public async ValueTask<bool> WaitAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -241,7 +241,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
 
     private static int BlockOf(ulong tag) => (int)(tag / BlockPlaces % Blocks);
 
-    private ref Place PlaceOf(ulong tag) => ref Volatile.Read(ref _blocks[BlockOf(tag)])![tag % BlockPlaces];   // taken, so its block is there
+    private ref Place PlaceOf(ulong tag) => ref Volatile.Read(ref _blocks[BlockOf(tag)])![tag % BlockPlaces];   // A reserved slot always has an allocated block.
 
     private void Empty(ref Place place)
     {
@@ -251,7 +251,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal filled) : IS
         Volatile.Write(ref _spare, block);
     }
 
-    [SuppressMessage("Performance", "CA1815", Justification = "Never compared.")]
+    [SuppressMessage("Performance", "CA1815", Justification = "Values of this type are never compared.")]
     private struct Place
     {
         public int State;

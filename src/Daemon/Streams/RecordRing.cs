@@ -4,32 +4,30 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Bytes that one thread writes once and any number of readers take at their own pace: the base of the logs of deliveries.</summary>
+/// <summary>A circular buffer of records with one writer and any number of independent readers. The base class of the delivery log and the group log.</summary>
 /// <remarks>
-/// The writer never waits for a reader and allocates nothing for small records; it announces what it is about to overwrite
-/// (<c>_floor</c>) before it does. A reader reads first and looks at the floor afterwards: what it read from below the floor may be torn and is thrown away.
-/// Payloads above <see cref="InlineBytesMax"/> are kept beside the ring, up to a limit in all. Each record begins with a <see cref="RecordPrefix"/>; where a
-/// record does not fit before the end of the ring, a negative length there leads back to the beginning. An index leads from a position to its record, so
-/// that a reader that was cut off can go on where it was.
+/// The writer never waits for a reader and does not allocate for small records. Before it overwrites data, it raises the floor (<c>_floor</c>), the lowest valid offset. A reader reads first and checks the floor afterwards, as with a seqlock: data from below the floor may be torn and is discarded.
+/// Payloads larger than <see cref="InlineBytesMax"/> are stored outside the buffer, up to a total limit. Each record starts with a <see cref="RecordPrefix"/>. If a record does not fit before the end of the buffer, a negative length there marks the wraparound.
+/// A sparse index maps positions to offsets, so that a disconnected reader can resume.
 /// </remarks>
 internal abstract class RecordRing
 {
-    /// <summary>Size of a ring unless told otherwise: more than 110 000 messages of 64 bytes, or a tenth of a second of 1 KiB messages at full speed.</summary>
+    /// <summary>The default buffer size. It holds more than 110,000 messages of 64 bytes, or 0.1 s of 1 KiB messages at full throughput.</summary>
     public const int DefaultBytes = 16 * 1024 * 1024;
 
-    /// <summary>Bytes of payloads beside the ring; older ones go, and with them everything before them.</summary>
+    /// <summary>The limit on the total size of payloads stored outside the buffer. Evicting the oldest one also invalidates all earlier records.</summary>
     public const long LargeBytesMax = 48L * 1024 * 1024;
 
-    /// <summary>Longer payloads are kept beside the ring.</summary>
+    /// <summary>The largest payload that is stored inside the circular buffer. Larger payloads get their own arrays.</summary>
     public const int InlineBytesMax = 16 * 1024;
 
-    /// <summary>The memory of a payload beside the ring that is no longer than this takes a later one of the same length: a stream of such blocks then causes no collections, which stop the ring.</summary>
+    /// <summary>The largest external payload array that is reused for a later payload of the same length. Reuse avoids garbage collections, which pause the ring.</summary>
     public const int ReusedBytesMax = 128 * 1024;
 
-    // One entry of the index every so many records, to find a position again.
+    // The index, which maps positions to offsets, has one entry per this many records.
     private const int IndexStride = 64;
 
-    // The floor rises in steps, so that its fence is paid once a step.
+    // The floor rises in steps of this size, so that its memory barrier is needed only once per step.
     private const int FloorStepBytes = 64 * 1024;
 
     private readonly byte[] _ring;
@@ -38,10 +36,10 @@ internal abstract class RecordRing
     private readonly IndexEntry[] _index;
     private readonly int _headerBytes;
 
-    // Written by one thread only; the volatile ones are read by everybody.
+    // Only the writer thread modifies these fields. Readers use the ones that are accessed through Volatile.
     private long _head;
     private long _nextPosition = 1;
-    private long _lastIndexed = -1;   // stride
+    private long _lastIndexed = -1;   // The number of the last stride that has an index entry.
     private long _largeBytes;
     private long _largeFirst;
     private long _largeNext;
@@ -51,12 +49,12 @@ internal abstract class RecordRing
     private long _publishedPosition;
     private bool _ended;
 
-    /// <param name="bytes">Size of the ring, a power of two from 256 KiB on.</param>
-    /// <param name="headerBytes">Of each record, prefix included.</param>
+    /// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
+    /// <param name="headerBytes">The size of each record's header, including the prefix.</param>
     protected RecordRing(int bytes, int headerBytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 256 * 1024);
-        if (!BitOperations.IsPow2(bytes)) throw new ArgumentException("not a power of two", nameof(bytes));
+        if (!BitOperations.IsPow2(bytes)) throw new ArgumentException("the buffer size must be a power of two", nameof(bytes));
         _ring = GC.AllocateUninitializedArray<byte>(bytes);
         _mask = bytes - 1;
         _headerBytes = headerBytes;
@@ -64,46 +62,46 @@ internal abstract class RecordRing
         Pace = new ReaderPace(this);
     }
 
-    /// <summary>Keeps the writer from overtaking readers that are busy reading.</summary>
+    /// <summary>Throttles the writer so that it does not overrun active readers.</summary>
     public ReaderPace Pace { get; }
 
-    /// <summary>Position of the last event that readers can see; 0 before the first.</summary>
+    /// <summary>The position of the last event that is visible to readers, or 0 if there is none yet.</summary>
     public long LastPosition => Volatile.Read(ref _publishedPosition);
 
-    /// <summary>Position that the next event added will have. Writer only.</summary>
+    /// <summary>The position that the next appended event will get. For the writer only.</summary>
     public long NextPosition => _nextPosition;
 
-    /// <summary>True when no event will follow what is published.</summary>
+    /// <summary>True once no more events will be published.</summary>
     public bool HasEnded => Volatile.Read(ref _ended);
 
-    /// <summary>Offset behind the last record that readers can see.</summary>
+    /// <summary>The offset just past the last record that is visible to readers.</summary>
     internal long Published => Volatile.Read(ref _published);
 
-    /// <summary>What lies below this offset is overwritten, or may be at any moment.</summary>
+    /// <summary>The lowest valid offset. Data below it has been overwritten or may be overwritten at any moment.</summary>
     internal long Floor => Volatile.Read(ref _floor);
 
-    /// <summary>Offset of the next record. Writer only.</summary>
+    /// <summary>The offset at which the next record will be written. For the writer only.</summary>
     protected long Head => _head;
 
-    /// <summary>What was written before an offset (<see cref="long.MaxValue"/>: in all), in whole logs: what lies one log or more back is overwritten. Writer only.</summary>
-    /// <remarks>The ring and the payloads beside it fill up independently of each other; their sum errs on the side of a fuller log.</remarks>
+    /// <summary>Returns the data written before an offset (or in total, for <see cref="long.MaxValue"/>) as a multiple of the log's capacity. Data that lags by 1 or more is overwritten. For the writer only.</summary>
+    /// <remarks>The buffer and the external payload store fill up independently. Adding their fill levels overestimates, which is the safe direction.</remarks>
     internal double Spent(long offset) => Math.Min(offset, _head) / (double)_ring.Length + LargeBytesBefore(offset) / (double)LargeBytesMax;
 
-    /// <summary>Nothing will be added any more. Writer, or any thread after it has ended.</summary>
+    /// <summary>Marks the log as complete. Call it on the writer thread, or on any thread after the writer has stopped.</summary>
     protected void MarkEnded() => Volatile.Write(ref _ended, true);
 
-    /// <summary>Lets readers see what was added. Writer only.</summary>
+    /// <summary>Makes the appended records visible to readers. For the writer only.</summary>
     protected void MarkPublished()
     {
         Volatile.Write(ref _published, _head);
         Volatile.Write(ref _publishedPosition, _nextPosition - 1);
     }
 
-    /// <summary>Reads the header of the next record and goes on behind it.</summary>
-    /// <param name="next">Where to read; behind the record afterwards.</param>
-    /// <param name="limit">Nothing is read from here on; not beyond <see cref="Published"/>.</param>
-    /// <param name="record">The header.</param>
-    /// <param name="at">Offset of the record.</param>
+    /// <summary>Reads the header of the next record and advances past the record.</summary>
+    /// <param name="next">The offset to read at. On return, the offset just past the record.</param>
+    /// <param name="limit">The offset at which reading stops. Must not exceed <see cref="Published"/>.</param>
+    /// <param name="record">Receives the record's header.</param>
+    /// <param name="at">Receives the record's offset.</param>
     internal ReadResult Read<T>(ref long next, long limit, out T record, out long at)
         where T : unmanaged
     {
@@ -113,15 +111,15 @@ internal abstract class RecordRing
             at = next;
             var bytes = MemoryMarshal.Read<int>(Raw(at, sizeof(int)));
             var header = Raw(at, _headerBytes);
-            if (bytes > 0 && header.Length == _headerBytes) record = MemoryMarshal.Read<T>(header);   // shorter at the end of the ring only
+            if (bytes > 0 && header.Length == _headerBytes) record = MemoryMarshal.Read<T>(header);   // The span is shorter only at the end of the buffer.
             if (!IsIntact(at)) return ReadResult.Overwritten;
             next += Math.Abs(bytes);
-            if (bytes > 0) return ReadResult.Event;   // otherwise it led to the beginning of the ring
+            if (bytes > 0) return ReadResult.Event;   // A negative length is the wraparound marker, so keep reading.
         }
         return ReadResult.Nothing;
     }
 
-    /// <summary>What follows the header of a record that was read, where it lies: to be used, then checked by <see cref="IsIntact(long, RecordPrefix)"/> before anything is believed. False when it went meanwhile.</summary>
+    /// <summary>Returns a record's payload without copying it, or false if it has been evicted. The caller must copy the data and then validate it with <see cref="IsIntact(long, RecordPrefix)"/> before trusting it.</summary>
     internal bool TryPayload(long at, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
         payload = Raw(at + _headerBytes, record.IsLarge ? sizeof(int) : record.Size);
@@ -132,13 +130,13 @@ internal abstract class RecordRing
         return large?.Position == record.Position;
     }
 
-    /// <summary>True when the payload was what was written there while it was used. One above <see cref="ReusedBytesMax"/> never changes.</summary>
+    /// <summary>Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than <see cref="ReusedBytesMax"/> are never overwritten.</summary>
     internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusedBytesMax || IsIntact(at);
 
-    /// <summary>True when everything read so far from this offset on is what was written there.</summary>
+    /// <summary>Returns true if none of the data read so far from this offset onward has been overwritten.</summary>
     private bool IsIntact(long offset)
     {
-        Volatile.ReadBarrier();   // what was read must not be read later than the floor
+        Volatile.ReadBarrier();   // The data reads must not be reordered after the read of the floor.
         return Volatile.Read(ref _floor) <= offset;
     }
 
@@ -148,7 +146,7 @@ internal abstract class RecordRing
         return _ring.AsSpan(at, Math.Min(bytes, _ring.Length - at));
     }
 
-    /// <summary>The lowest position that can be resumed after: what follows it is kept, and found.</summary>
+    /// <summary>Returns the lowest position after which a reader can resume, because all later records are still stored and indexed.</summary>
     public virtual long OldestResumable()
     {
         var floor = Floor;
@@ -161,23 +159,23 @@ internal abstract class RecordRing
         return oldest == long.MaxValue ? LastPosition : oldest - 1;
     }
 
-    /// <summary>Offset of a record that is not overwritten, from which on all with this position or a higher one are found; null when there is none.</summary>
+    /// <summary>Returns the offset of an intact record at or before the given position, from which a scan finds that position and all later ones. Returns null if there is none.</summary>
     protected long? OffsetOf(long position)
     {
         var entry = ReadIndex(SlotOf(position));
         return entry.Position > 0 && StrideOf(entry.Position) == StrideOf(position) && entry.Offset >= Floor ? entry.Offset : null;
     }
 
-    /// <summary>Leaves a position out: no record will have it. Writer only.</summary>
+    /// <summary>Consumes a position without writing a record for it. For the writer only.</summary>
     protected long SkipPosition()
     {
         IndexNext(_head);
         return _nextPosition++;
     }
 
-    /// <summary>Adds a record with what follows its header; the caller fills in the header behind the prefix. Writer only.</summary>
-    /// <param name="payload">Copied.</param>
-    /// <param name="at">Its offset.</param>
+    /// <summary>Appends a record with its payload and returns its header. The caller must fill in the header fields after the prefix. For the writer only.</summary>
+    /// <param name="payload">The payload, which is copied into the log.</param>
+    /// <param name="at">Receives the record's offset.</param>
     protected ref T Add<T>(ReadOnlySpan<byte> payload, out long at)
         where T : unmanaged
     {
@@ -190,7 +188,7 @@ internal abstract class RecordRing
         return ref Unsafe.As<byte, T>(ref record);
     }
 
-    // Room for the next record, whose length and position are filled in already.
+    // Allocates space for the next record and fills in its length and position.
     private ref byte Claim(int payloadBytes, out long at)
     {
         var bytes = (_headerBytes + payloadBytes + 7) & ~7;
@@ -199,7 +197,7 @@ internal abstract class RecordRing
         if (rest < bytes)
         {
             RaiseFloor(at + rest);
-            // The rest of the ring is at least 8 bytes: records are multiples of 8.
+            // At least 8 bytes remain for the marker, because record sizes are multiples of 8.
             MemoryMarshal.Write(_ring.AsSpan((int)(at & _mask)), -rest);
             at += rest;
         }
@@ -212,14 +210,14 @@ internal abstract class RecordRing
         return ref record;
     }
 
-    // For the record that was just claimed.
+    // Stores the payload of the record that was just allocated outside the buffer, and returns its slot number.
     private int KeepLarge(long at, ReadOnlySpan<byte> payload)
     {
         byte[]? bytes = null;
         while (_largeFirst < _largeNext)
         {
             ref var slot = ref _large[_largeFirst % _large.Length];
-            var oldest = slot!;   // between first and next every slot is filled
+            var oldest = slot!;   // Every slot from _largeFirst up to _largeNext is occupied.
             if (oldest.Offset >= _floor && _largeBytes + payload.Length <= LargeBytesMax && _largeNext - _largeFirst < _large.Length) break;
             if (oldest.Offset >= _floor) Volatile.Write(ref _floor, oldest.Offset + 1);
             _largeBytes -= oldest.Bytes.Length;
@@ -227,7 +225,7 @@ internal abstract class RecordRing
             _largeFirst++;
             if (oldest.Bytes.Length == payload.Length && payload.Length <= ReusedBytesMax) bytes = oldest.Bytes;
         }
-        Interlocked.MemoryBarrier();   // readers must see the floor before any byte below it changes
+        Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
         payload.CopyTo(bytes ??= GC.AllocateUninitializedArray<byte>(payload.Length));
         var free = (int)(_largeNext % _large.Length);
         Volatile.Write(ref _large[free], new LargePayload(at, _nextPosition - 1, _largeWritten, bytes));
@@ -242,7 +240,7 @@ internal abstract class RecordRing
         if (StrideOf(_nextPosition) != _lastIndexed) WriteIndex(_nextPosition, offset);
     }
 
-    // The entry is a pair: a reader that catches it half written sees an offset that does not fit and is refused by the position in the record.
+    // An entry has two fields, so it cannot be written atomically. Its position is cleared first and set last, which lets a reader detect and ignore a half-written entry.
     private void WriteIndex(long position, long offset)
     {
         ref var entry = ref _index[SlotOf(position)];
@@ -268,17 +266,17 @@ internal abstract class RecordRing
     {
         if (end - _ring.Length <= _floor) return;
         Volatile.Write(ref _floor, end - _ring.Length + FloorStepBytes);
-        Interlocked.MemoryBarrier();   // readers must see the floor before any byte below it changes
+        Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
     }
 
-    // Bytes ever kept beside the ring for records below an offset, as far as they are still there.
+    // Returns the cumulative bytes of external payloads written before an offset. Offsets older than the oldest retained payload count as that payload's offset.
     private long LargeBytesBefore(long offset)
     {
         var (low, high) = (_largeFirst, _largeNext);
         while (low < high)
         {
             var middle = low + (high - low) / 2;
-            if (_large[middle % _large.Length]!.Offset < offset) low = middle + 1;   // between first and next every slot is filled
+            if (_large[middle % _large.Length]!.Offset < offset) low = middle + 1;   // Every slot from _largeFirst up to _largeNext is occupied.
             else high = middle;
         }
         return low == _largeNext ? _largeWritten : _large[low % _large.Length]!.Before;
@@ -290,39 +288,39 @@ internal abstract class RecordRing
         public long Offset;
     }
 
-    /// <param name="Offset">Of its record.</param>
-    /// <param name="Position">Of its record.</param>
-    /// <param name="Before">Bytes kept beside the ring before it, since the beginning.</param>
-    /// <param name="Bytes">The payload.</param>
+    /// <param name="Offset">The offset of the record that owns the payload.</param>
+    /// <param name="Position">The log position of the record that owns the payload.</param>
+    /// <param name="Before">The cumulative bytes of all external payloads written before this one.</param>
+    /// <param name="Bytes">The payload data.</param>
     private sealed record LargePayload(long Offset, long Position, long Before, byte[] Bytes);
 }
 
-/// <summary>How every record begins.</summary>
+/// <summary>The fields at the start of every log record.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 8)]
 internal struct RecordPrefix
 {
-    /// <summary>Header and what follows it, rounded up to 8 bytes; negative: skip so many.</summary>
+    /// <summary>The total size of header and payload, rounded up to a multiple of 8. A negative value marks that many bytes to skip.</summary>
     public int RecordBytes;
 
-    /// <summary>Payload bytes.</summary>
+    /// <summary>The payload size in bytes.</summary>
     public int Size;
 
-    /// <summary>Place in the log, from 1.</summary>
+    /// <summary>The record's position in the log, starting at 1.</summary>
     public long Position;
 
-    /// <summary>True when its payload is kept beside the ring, and the number of its place there (4 bytes) follows the header instead.</summary>
+    /// <summary>True if the payload is stored outside the buffer. The header is then followed by the payload's 4-byte slot number instead.</summary>
     public readonly bool IsLarge => Size > RecordRing.InlineBytesMax;
 }
 
-/// <summary>What a reader found.</summary>
+/// <summary>The result of reading the next record from a log.</summary>
 internal enum ReadResult
 {
-    /// <summary>An event.</summary>
+    /// <summary>An event was read.</summary>
     Event,
 
-    /// <summary>Nothing new yet.</summary>
+    /// <summary>No new event is available yet.</summary>
     Nothing,
 
-    /// <summary>The reader was too slow: what it wanted next is overwritten.</summary>
+    /// <summary>The reader was too slow, and the record that it needs next has been overwritten.</summary>
     Overwritten,
 }

@@ -9,45 +9,45 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>A response written field by field as protobuf would, because a message object per event would cost more than the event.</summary>
-/// <remarks>Field numbers below 16 only: every tag is one byte. Not thread-safe.</remarks>
+/// <summary>Writes a response field by field in the protobuf wire format, because allocating a message object for each event would cost more than processing the event.</summary>
+/// <remarks>Supports only field numbers below 16, so that every tag fits into one byte. Not thread-safe.</remarks>
 internal abstract class ResponseEncoder
 {
-    /// <summary>A response is sent once it has this many bytes; one large message may exceed it.</summary>
+    /// <summary>The size in bytes at which a response is considered full. One large message may exceed it.</summary>
     public const int ResponseBytes = 64 * 1024;
 
-    /// <summary>A response is sent once it has this many events.</summary>
+    /// <summary>The number of events at which a response is considered full.</summary>
     public const int ResponseEvents = 512;
 
-    /// <summary>Every field of an event but its payload and names, at its longest.</summary>
+    /// <summary>An upper bound on the encoded size of an event, excluding its payload and names.</summary>
     protected const int HeaderBytesMax = 256;
 
-    /// <summary>Of a boot id as text.</summary>
+    /// <summary>The length of an incarnation id in hexadecimal text form.</summary>
     protected const int BootBytes = 16;
 
-    /// <summary>Before each response there is room for its length, which a lane needs.</summary>
+    /// <summary>The bytes reserved in front of each response for the length prefix that the local fast-path socket needs.</summary>
     private const int FrameBytes = 4;
 
     private const int Spare = 4096;
 
     private byte[] _bytes;
     private int _events;
-    private RingId _ring = RingId.None;   // of the last receipt
+    private RingId _ring = RingId.None;   // The ring of the last encoded receipt.
     private byte[] _ringText = [];
 
-    /// <param name="bytes">What is set aside at first.</param>
+    /// <param name="bytes">The initial buffer size.</param>
     protected ResponseEncoder(int bytes = ResponseBytes + Spare) => (_bytes, Length) = (new byte[bytes], FrameBytes);
 
-    /// <summary>True when the response has to be sent before the next event.</summary>
+    /// <summary>True if the response must be sent before another event is added.</summary>
     public bool IsFull => Length >= ResponseBytes || _events >= ResponseEvents;
 
-    /// <summary>True when there is nothing to send.</summary>
+    /// <summary>True if the response contains no events.</summary>
     public bool IsEmpty => _events == 0;
 
-    /// <summary>The response as it stands; valid until <see cref="Clear"/>.</summary>
+    /// <summary>The bytes encoded so far. Valid until <see cref="Clear"/> is called.</summary>
     public ReadOnlyMemory<byte> Response => _bytes.AsMemory(FrameBytes, Length - FrameBytes);
 
-    /// <summary>The same with its length before it, see <see cref="Lanes.SessionLane{T}"/>.</summary>
+    /// <summary>The encoded response with a length prefix, as <see cref="Lanes.SessionLane{T}"/> sends it.</summary>
     public ReadOnlyMemory<byte> Framed
     {
         get
@@ -57,37 +57,37 @@ internal abstract class ResponseEncoder
         }
     }
 
-    /// <summary>Where the next byte goes.</summary>
+    /// <summary>The buffer offset at which the next byte is written.</summary>
     protected int Length { get; private set; }
 
-    /// <summary>Begins the next response.</summary>
+    /// <summary>Resets the encoder for the next response.</summary>
     public virtual void Clear()
     {
         (Length, _events) = (FrameBytes, 0);
-        if (_bytes.Length > 4 * ResponseBytes) _bytes = new byte[ResponseBytes + Spare];   // one large message does not stay for ever
+        if (_bytes.Length > 4 * ResponseBytes) _bytes = new byte[ResponseBytes + Spare];   // Do not keep an oversized buffer because of one large message.
     }
 
-    /// <summary>Counts one event more.</summary>
+    /// <summary>Increments the number of events in the response.</summary>
     protected void CountEvent() => _events++;
 
-    /// <summary>Takes back what was written, and the event counted, since the response had this length.</summary>
+    /// <summary>Removes a partly written event by truncating the response to the given length and decrementing the event count.</summary>
     protected void TakeBackEvent(int length)
     {
         Length = length;
         _events--;
     }
 
-    /// <summary>Takes back what was written since the response had this length.</summary>
+    /// <summary>Removes the most recently written fields by truncating the response to the given length.</summary>
     protected void TakeBackFields(int length) => Length = length;
 
-    /// <summary>Room for so many bytes more.</summary>
+    /// <summary>Grows the buffer, if necessary, so that the given number of additional bytes fits.</summary>
     protected void Ensure(int more)
     {
         if (_bytes.Length - Length >= more) return;
         Array.Resize(ref _bytes, Math.Max(Length + more, Math.Min(2 * _bytes.Length, ResponseBytes + Spare)));
     }
 
-    /// <summary>So many bytes, to be filled by the caller.</summary>
+    /// <summary>Appends the given number of bytes and returns them for the caller to fill.</summary>
     protected Span<byte> Take(int count)
     {
         var span = _bytes.AsSpan(Length, count);
@@ -95,19 +95,19 @@ internal abstract class ResponseEncoder
         return span;
     }
 
-    /// <summary>A message as a field of its own.</summary>
+    /// <summary>Writes a protobuf message as an embedded field.</summary>
     protected void Message(int field, IMessage message, int size)
     {
         Prefix(field, size);
         message.WriteTo(Take(size));
     }
 
-    /// <summary>What became of a message and of so many that follow it, as a field of its own.</summary>
+    /// <summary>Writes a receipt as an embedded field. The receipt also covers the given number of directly following messages.</summary>
     protected void Receipt(int field, in Outcome outcome, int following = 0)
     {
         var isDelivered = outcome.Failure is null;
         if (isDelivered && outcome.Ring != _ring) (_ring, _ringText) = (outcome.Ring, Encoding.ASCII.GetBytes(outcome.Ring.ToString()));
-        var failure = isDelivered ? [] : Encoding.UTF8.GetBytes(outcome.Failure!);   // not null: it was not delivered
+        var failure = isDelivered ? [] : Encoding.UTF8.GetBytes(outcome.Failure!);   // An undelivered message always has a failure text.
         Ensure(failure.Length + HeaderBytesMax);
         var receipt = Open(field, failure.Length);
         Number(Proto.Receipt.CounterFieldNumber, outcome.Counter);
@@ -121,28 +121,28 @@ internal abstract class ResponseEncoder
         Close(receipt);
     }
 
-    /// <summary>A number; proto3 does not write one that is zero.</summary>
+    /// <summary>Writes a varint field. Omits a zero value, as proto3 does.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     protected void Number(int field, ulong value)
     {
         if (value != 0) Field(field << 3, value);
     }
 
-    /// <summary>Bytes or text.</summary>
+    /// <summary>Writes a bytes or string field.</summary>
     protected void Bytes(int field, ReadOnlySpan<byte> bytes)
     {
         Prefix(field, bytes.Length);
         bytes.CopyTo(Take(bytes.Length));
     }
 
-    /// <summary>A boot id as 16 hex digits.</summary>
+    /// <summary>Writes an incarnation id as a string field of 16 hexadecimal digits.</summary>
     protected void Boot(int field, ulong boot)
     {
         Prefix(field, BootBytes);
         boot.TryFormat(Take(BootBytes), out _, "x16", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Begins a message of at least so many bytes; <see cref="Close"/> ends it.</summary>
+    /// <summary>Starts an embedded message with the given minimum length. Finish it with <see cref="Close"/>.</summary>
     protected Opened Open(int field, int atLeast)
     {
         var lengthAt = Length + 1;
@@ -150,7 +150,7 @@ internal abstract class ResponseEncoder
         return new Opened(lengthAt, Length);
     }
 
-    /// <summary>Ends a message, and returns its length: only now that is known. In the rare case that it takes more bytes than were left for it, the message moves: clients count what they have read by the lengths that protobuf would write.</summary>
+    /// <summary>Finishes an embedded message, fills in its length prefix and returns the length. If the prefix needs more bytes than were reserved, which is rare, the body is moved. The encoding must match protobuf's exactly, because clients use those sizes for flow control.</summary>
     protected int Close(Opened message)
     {
         var (at, length) = (message.LengthAt, Length - message.BodyAt);
@@ -177,6 +177,6 @@ internal abstract class ResponseEncoder
         Length += value < 0x80 ? 2 : 1 + Varint.Write(room[1..], value);
     }
 
-    /// <summary>A message whose length is not known yet.</summary>
+    /// <summary>The offsets of an embedded message that has been started but whose length is not known yet.</summary>
     protected readonly record struct Opened(int LengthAt, int BodyAt);
 }

@@ -4,7 +4,7 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Counts open streams of one kind, refuses those beyond a limit, and can be waited for to empty.</summary>
+/// <summary>Limits the number of open streams of one kind, and lets shutdown wait until all of them have ended.</summary>
 internal sealed class StreamGate(int max, string what)
 {
     private readonly TaskCompletionSource _emptied = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -13,17 +13,17 @@ internal sealed class StreamGate(int max, string what)
     private long _cut;
     private string? _closed;
 
-    /// <summary>Streams open now.</summary>
+    /// <summary>The number of streams that are currently open.</summary>
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Streams that have ended since the start and were not cut off.</summary>
+    /// <summary>The number of streams that have ended since the daemon started, excluding those disconnected for slowness.</summary>
     public long Gone => Volatile.Read(ref _gone);
 
-    /// <summary>Streams that have ended since the start because they were cut off.</summary>
+    /// <summary>The number of streams that were disconnected for slowness since the daemon started.</summary>
     public long Cut => Volatile.Read(ref _cut);
 
-    /// <summary>Counts one more until the result is disposed; then it is one that is gone or one that was cut off.</summary>
-    /// <exception cref="RpcException">RESOURCE_EXHAUSTED: the limit is reached. UNAVAILABLE: the gate is closed.</exception>
+    /// <summary>Admits a stream and counts it as open until the result is disposed. It then counts as either closed or disconnected for slowness.</summary>
+    /// <exception cref="RpcException">RESOURCE_EXHAUSTED if the limit is reached, or UNAVAILABLE if new streams are no longer accepted.</exception>
     public OpenStream Enter()
     {
         var count = Interlocked.Increment(ref _count);
@@ -32,34 +32,34 @@ internal sealed class StreamGate(int max, string what)
         Leave();
         if (closed is not null) throw ApiErrors.Leaving(closed);
         var limit = max.ToString(CultureInfo.InvariantCulture);
-        throw RichError.Of(StatusCode.ResourceExhausted, "STREAMS_LIMIT", $"{what} {limit} streams already, the limit. Close one of them.", ("limit", limit)).ToException();
+        throw RichError.Of(StatusCode.ResourceExhausted, "STREAMS_LIMIT", $"too many open streams: {what} {limit} streams, which is the limit. Close one of them and try again.", ("limit", limit)).ToException();
     }
 
-    /// <summary>Refuses new streams from now on; the task ends with the last open one.</summary>
-    /// <param name="why">What those who still come are told.</param>
+    /// <summary>Rejects all new streams. The returned task completes when the last open stream has ended.</summary>
+    /// <param name="why">The error message for clients that try to open a stream afterwards.</param>
     public Task CloseAsync(string why)
     {
-        Interlocked.Exchange(ref _closed, why);   // before the count is looked at, while an entering stream counts before it looks here: one side sees the other
+        Interlocked.Exchange(ref _closed, why);   // Written before the count is read. Enter does the reverse, so at least one of them sees the other.
         if (Count == 0) _emptied.TrySetResult();
         return _emptied.Task;
     }
 
     private void Leave()
     {
-        // Looked at once more after it is known to be closed: who entered between the two was let in.
+        // Check the count again after seeing the closed flag, because another stream may have been admitted between the decrement and the close.
         if (Interlocked.Decrement(ref _count) == 0 && Volatile.Read(ref _closed) is not null && Count == 0) _emptied.TrySetResult();
     }
 
-    /// <summary>One stream that was let in.</summary>
+    /// <summary>The registration of one admitted stream.</summary>
     public sealed class OpenStream(StreamGate gate) : IDisposable
     {
         private int _left;
         private bool _isCut;
 
-        /// <summary>Its client did not read and is cut off: it counts as that once it has ended. By whoever disposes it.</summary>
+        /// <summary>Marks the stream so that it counts as disconnected for slowness when it ends. Must be called by the task that disposes the stream.</summary>
         public void CutOff() => _isCut = true;
 
-        /// <summary>It has ended.</summary>
+        /// <summary>Records that the stream has ended and frees its slot.</summary>
         public void Dispose()
         {
             if (Interlocked.Exchange(ref _left, 1) != 0) return;

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Everything the daemon tells about itself beside its log: the meter, spans, the page, the collector.</summary>
+/// <summary>Owns the daemon's telemetry other than logging: metrics, trace spans, the HTTP endpoint and the OTLP export.</summary>
 internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
 {
     private readonly TelemetryConfiguration _settings;
@@ -32,25 +32,25 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         }
     }
 
-    /// <summary>Gives snapshots.</summary>
+    /// <summary>The source of telemetry snapshots.</summary>
     public TelemetrySource Source { get; }
 
-    /// <summary>Where the page is served; null: nowhere.</summary>
+    /// <summary>The URL of the HTTP endpoint, or null if it is disabled.</summary>
     public Uri? Page => _page?.Address;
 
-    /// <summary>More is to be seen on that page.</summary>
-    /// <param name="answer">Returns false where it has no such path.</param>
+    /// <summary>Sets the handler for additional paths on the HTTP endpoint, if the endpoint is enabled.</summary>
+    /// <param name="answer">Handles a request, or returns false if it does not serve that path.</param>
     public void Show(Func<HttpContext, Task<bool>> answer)
     {
         if (_page is not null) _page.Others = answer;
     }
 
-    /// <summary>Starts what is configured.</summary>
-    /// <param name="identity">Who this daemon is.</param>
-    /// <param name="source">Gives snapshots.</param>
-    /// <param name="clock">Of the ring.</param>
-    /// <param name="page">Where the page is served; null: nowhere.</param>
-    /// <exception cref="StartException">The address of the page cannot be listened on.</exception>
+    /// <summary>Starts the telemetry components that are configured.</summary>
+    /// <param name="identity">The identity and configuration of this daemon.</param>
+    /// <param name="source">The source of telemetry snapshots.</param>
+    /// <param name="clock">The ring thread's clock.</param>
+    /// <param name="page">The listen address of the HTTP endpoint, or null to disable it.</param>
+    /// <exception cref="StartException">The daemon cannot listen on the HTTP address.</exception>
     public static async Task<DaemonTelemetry> StartAsync(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, IPEndPoint? page, ILoggerFactory loggers)
     {
         var logger = loggers.CreateLogger("membershipd");
@@ -62,16 +62,16 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         }
         catch (Exception unusable) when (unusable is IOException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{page}: the page cannot be served there: {unusable.Message} Name another address with --page HOST:PORT.");
+            throw new StartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {unusable.Message} Choose another address with --page HOST:PORT.");
         }
     }
 
-    /// <summary>Takes what the ring reports, for spans. Ring thread, never waits.</summary>
+    /// <summary>Queues a ring event for the view change spans. Called on the ring thread and never blocks.</summary>
     public void Add(RingEvent happened) => _spans?.Add(happened);
 
     public void Serve(IEndpointRouteBuilder services) => services.MapGrpcService(new HealthApi(Source, TimeProvider.System));
 
-    /// <summary>Keeps the collector supplied; does nothing without one.</summary>
+    /// <summary>Starts the background tasks that feed the OTLP collector. Does nothing if no collector is configured.</summary>
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [_export is null ? Task.CompletedTask : RefreshAsync(cancellationToken), _spans?.RunAsync(cancellationToken) ?? Task.CompletedTask];
 
     public async ValueTask DisposeAsync()
@@ -81,7 +81,7 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         _meter.Dispose();
     }
 
-    // Said once for each silence of the collector, from the one thread that exports.
+    // Logs only when the collector becomes unreachable or recovers. Called from the single export thread.
     private void TellOfCollector(ILogger logger, bool arrived)
     {
         if (arrived == _arrives) return;
@@ -90,7 +90,7 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         else Log.CollectorLost(logger, _settings.Otlp!, _settings.Protocol.ToString());
     }
 
-    // The instruments read the last snapshot: it is taken twice as often as they are.
+    // The instruments read the most recent snapshot, so it is refreshed twice per export interval.
     private async Task RefreshAsync(CancellationToken cancellationToken)
     {
         using var pace = new PeriodicTimer(_settings.Interval / 2, TimeProvider.System);
@@ -104,7 +104,7 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 }

@@ -2,22 +2,22 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Values of the metrics about the power of machines. A node that decides nothing has none, as of resources.</summary>
+/// <summary>Produces the samples of the fencing metrics. As with the resource metrics, a node outside the primary (quorate) partition exports none.</summary>
 internal static class FencingSamples
 {
-    /// <summary>Whether the devices of each machine answer this node; none before they were asked.</summary>
+    /// <summary>Returns, for each node, whether its fence devices respond to the local node. Devices that have not been probed yet produce no sample.</summary>
     public static IEnumerable<Sample> OfDevices(TelemetrySnapshot s) =>
         from machine in Machines(s)
         from means in machine.Means
         where means.Key == s.Identity.Self.Id && means.Value.Reason.Length > 0
         select Sample.Of(means.Value.Answers ? 1 : 0, Of(s, machine));
 
-    /// <summary>How often each machine was switched off.</summary>
+    /// <summary>Returns the number of times that each node was fenced.</summary>
     public static IEnumerable<Sample> OfShots(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
         ? s.Configuration.Nodes.Where(static node => !node.IsListener).Select(node => Sample.Of(Machines(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
         : [];
 
-    /// <summary>The watchdog of this machine, where its file names one.</summary>
+    /// <summary>Returns the local watchdog timeout, if a watchdog is configured for this node.</summary>
     public static IEnumerable<Sample> OfWatchdog(TelemetrySnapshot s) => s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
         ? []
         : [Sample.Of(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];

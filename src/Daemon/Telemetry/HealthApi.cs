@@ -6,26 +6,26 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>grpc.health.v1.Health with the names of the page: livez, readyz and each named check; the empty name and those of the services are readyz.</summary>
-/// <remarks>Looks when it is asked, and once a second while somebody watches: a daemon that nobody asks does nothing for it.</remarks>
+/// <summary>Implements grpc.health.v1.Health with the same check names as the HTTP endpoint: livez, readyz and each named check. The empty name and gRPC service names map to readyz.</summary>
+/// <remarks>Health is evaluated on request, and once per second during a watch. It costs nothing while no client asks.</remarks>
 internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Health.HealthBase
 {
-    /// <summary>How often a watch looks.</summary>
+    /// <summary>The interval at which a watch re-evaluates its health check.</summary>
     public static readonly TimeSpan WatchPace = TimeSpan.FromSeconds(1);
 
-    /// <summary>Watches open at a time.</summary>
+    /// <summary>The maximum number of concurrent health watches.</summary>
     public const int WatchesMax = 256;
 
     private readonly StreamGate _watches = new(WatchesMax, "health is watched by");
 
-    /// <summary>Watches under way.</summary>
+    /// <summary>The number of open health watches.</summary>
     public int WatchCount => _watches.Count;
 
     public override async Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context)
     {
         var status = await LookAsync(request.Service, context.CancellationToken);
         return status == HealthCheckResponse.Types.ServingStatus.ServiceUnknown
-            ? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_CHECK", $"there is no health check {Text.Printable.Value(request.Service)}. There are {string.Join(", ", HealthChecks.Names)}.").ToException()
+            ? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_CHECK", $"health check {Text.Printable.Value(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.").ToException()
             : new HealthCheckResponse { Status = status };
     }
 
@@ -34,7 +34,7 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
         using var open = _watches.Enter();
         if (!IsKnown(request.Service))
         {
-            // As the protocol has it; which checks there are does not change while this daemon runs.
+            // The gRPC health protocol requires the call to stay open. No update follows, because the set of checks is fixed while the daemon runs.
             await responseStream.WriteAsync(new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown }, context.CancellationToken);
             await Task.Delay(Timeout.InfiniteTimeSpan, time, context.CancellationToken);
         }

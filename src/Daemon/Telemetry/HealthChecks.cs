@@ -5,53 +5,53 @@ using Membership.Grpc.Server.Services;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>What one check found.</summary>
-/// <param name="Name">See <see cref="HealthNames"/>.</param>
-/// <param name="IsHealthy">Nothing to do.</param>
-/// <param name="Detail">One sentence.</param>
+/// <summary>The result of one health check.</summary>
+/// <param name="Name">The name of the check, from <see cref="HealthNames"/>.</param>
+/// <param name="IsHealthy">True if the check passed and no action is needed.</param>
+/// <param name="Detail">A short explanation of the result.</param>
 internal sealed record HealthCheck(string Name, bool IsHealthy, string Detail);
 
-/// <summary>Liveness and readiness, and what the list of problems says by the names that others ask for. Pure.</summary>
+/// <summary>Evaluates liveness, readiness and the named health checks, which are derived from the problem list. Has no side effects.</summary>
 internal static class HealthChecks
 {
-    /// <summary>Sentences that a check says at most.</summary>
+    /// <summary>The maximum number of problem descriptions in the detail of one check.</summary>
     private const int DetailsMax = 4;
 
-    /// <summary>The ring thread answers; nothing about the cluster.</summary>
+    /// <summary>Checks liveness, which requires only that the ring thread responds. The state of the cluster is not considered.</summary>
     public static HealthCheck Live(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
-        ? new HealthCheck(HealthNames.Live, true, "the process and its ring thread respond")
+        ? new HealthCheck(HealthNames.Live, true, "the process and its ring thread are responding")
         : new HealthCheck(HealthNames.Live, false, string.Create(CultureInfo.InvariantCulture,
-            $"the ring thread has not answered within {StatusSource<RingSample>.WaitMax.TotalSeconds} s: look for what stops it (load, swapping, a debugger)"));
+            $"the ring thread did not respond within {StatusSource<RingSample>.WaitMax.TotalSeconds} s: check for high load, swapping or an attached debugger"));
 
-    /// <summary>A view is installed and the ring thread answers.</summary>
-    /// <param name="snapshot">Null while the ring thread has never answered.</param>
-    /// <param name="wantsQuorum">This side must be quorate, too.</param>
+    /// <summary>Checks readiness, which requires that the ring thread responds and a membership view is installed.</summary>
+    /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
+    /// <param name="wantsQuorum">True if this node's partition must also have quorum.</param>
     public static HealthCheck Ready(TelemetrySnapshot? snapshot, bool wantsQuorum)
     {
         if (Live(snapshot) is { IsHealthy: false } dead) return dead with { Name = HealthNames.Ready };
-        if (!snapshot!.Ring.HasView) return new HealthCheck(HealthNames.Ready, false, "no view is installed yet");   // not null: it is live
+        if (!snapshot!.Ring.HasView) return new HealthCheck(HealthNames.Ready, false, "no membership view is installed yet");   // Liveness implies a snapshot.
         return wantsQuorum && !snapshot.Ring.Quorum.IsQuorate
             ? new HealthCheck(HealthNames.Ready, false, $"not quorate: {snapshot.Ring.Quorum.Reason}")
-            : new HealthCheck(HealthNames.Ready, true, "a view is installed");
+            : new HealthCheck(HealthNames.Ready, true, "a membership view is installed");
     }
 
-    /// <summary>The named checks: each is well while the list has no problem of these kinds that this node notices and nobody has hidden.</summary>
+    /// <summary>The named checks. A check passes unless this node itself reports a problem of one of the listed kinds that no operator has hidden.</summary>
     private static readonly (string Name, string Well, ProblemKind[] Kinds)[] Judged =
     [
-        (HealthNames.Quorum, "this side is quorate", [ProblemKind.NoQuorum]),
-        (HealthNames.Witness, "the witness is there for this node, or there is none", [ProblemKind.Witness]),
-        (HealthNames.Links, "every node is heard on every link", [ProblemKind.LinkDown, ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeDeaf, ProblemKind.NodeUnheard, ProblemKind.NodeTwins, ProblemKind.WrongKey]),
-        (HealthNames.Disk, "the state directory has room", [ProblemKind.DiskFull, ProblemKind.DiskLow, ProblemKind.DiskFailing]),
-        (HealthNames.ClockStall, "the ring thread was scheduled whenever it was due", [ProblemKind.Stalls]),
-        (HealthNames.KeysExpiring, "no certificate ends soon", [ProblemKind.Certificate]),
-        (HealthNames.ClientsSlow, "no client had to be cut off", [ProblemKind.ClientSlow]),
-        (HealthNames.Services, "every service runs that should", [ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceElsewhere]),
+        (HealthNames.Quorum, "this partition has quorum", [ProblemKind.NoQuorum]),
+        (HealthNames.Witness, "the witness is available to this node, or none is configured", [ProblemKind.Witness]),
+        (HealthNames.Links, "all nodes are reachable on all links", [ProblemKind.LinkDown, ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeDeaf, ProblemKind.NodeUnheard, ProblemKind.NodeTwins, ProblemKind.WrongKey]),
+        (HealthNames.Disk, "the state directory has enough free space", [ProblemKind.DiskFull, ProblemKind.DiskLow, ProblemKind.DiskFailing]),
+        (HealthNames.ClockStall, "the ring thread has had no scheduling delays", [ProblemKind.Stalls]),
+        (HealthNames.KeysExpiring, "no certificate expires soon", [ProblemKind.Certificate]),
+        (HealthNames.ClientsSlow, "no client was disconnected for reading too slowly", [ProblemKind.ClientSlow]),
+        (HealthNames.Services, "all services that should be running are running", [ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceElsewhere]),
     ];
 
-    /// <summary>Every name there is.</summary>
+    /// <summary>The names of all health checks.</summary>
     public static IReadOnlyList<string> Names { get; } = [HealthNames.Live, HealthNames.Ready, HealthNames.Ring, .. Judged.Select(static check => check.Name)];
 
-    /// <summary>One of <see cref="Names"/>, or readyz for the empty name. What cannot be known is unhealthy.</summary>
+    /// <summary>Evaluates the check with a name from <see cref="Names"/>. The empty name means readyz. A check that cannot be evaluated is unhealthy.</summary>
     public static HealthCheck Find(TelemetrySnapshot? snapshot, string name) => name switch
     {
         HealthNames.Live => Live(snapshot),
@@ -59,16 +59,16 @@ internal static class HealthChecks
         _ => All(snapshot).FirstOrDefault(check => check.Name == name) ?? Live(null) with { Name = name },
     };
 
-    /// <summary>Every named check.</summary>
-    /// <param name="snapshot">Null if the ring thread has never answered.</param>
-    /// <param name="showsReasons">Details may quote program output. Otherwise <see cref="Redaction"/> applies.</param>
+    /// <summary>Evaluates all named health checks.</summary>
+    /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
+    /// <param name="showsReasons">True if the details may quote program output. Otherwise they are filtered through <see cref="Redaction"/>.</param>
     public static IReadOnlyList<HealthCheck> All(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
         ? [Live(null) with { Name = HealthNames.Ring }]
         : [Ring(snapshot), .. Judged.Select(check => Of(snapshot, check.Name, check.Well, check.Kinds, showsReasons))];
 
     private static HealthCheck Ring(TelemetrySnapshot snapshot) =>
         Live(snapshot) is { IsHealthy: false } dead ? dead with { Name = HealthNames.Ring }
-        : new HealthCheck(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no view is installed yet");
+        : new HealthCheck(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no membership view is installed yet");
 
     private static HealthCheck Of(TelemetrySnapshot snapshot, string name, string well, ProblemKind[] kinds, bool showsReasons)
     {

@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The table of metrics as instruments of one meter. They read the last snapshot; whoever listens sees to it that one is taken.</summary>
+/// <summary>Publishes the metric table as instruments of one .NET meter. The instruments read the most recent snapshot, so the listener must make sure that snapshots are taken.</summary>
 internal sealed class MeterBridge : IDisposable
 {
     private static readonly double[] Edges = [.. DurationHistogram.UpperEdges.ToArray().Select(static edge => edge / 1e9)];
@@ -19,7 +19,7 @@ internal sealed class MeterBridge : IDisposable
         foreach (var metric in metrics.Where(static metric => !metric.IsOfRuntime)) Add(metric);
     }
 
-    /// <summary>Hands the histograms what a snapshot has more than the one before. One caller at a time.</summary>
+    /// <summary>Records in the histograms the measurements that were added since the previous snapshot. Not thread-safe.</summary>
     public void Feed(TelemetrySnapshot snapshot)
     {
         foreach (var histogram in _histograms) histogram.Feed(snapshot);
@@ -58,8 +58,8 @@ internal sealed class MeterBridge : IDisposable
     private static KeyValuePair<string, object?>[] Tags(Sample sample) =>
         [.. sample.Labels.Select(static label => new KeyValuePair<string, object?>(label.Name, label.Value))];
 
-    /// <summary>Records in an ordinary histogram what the ring thread counted in its own since the last time.</summary>
-    /// <remarks>Each bucket's durations are recorded as their mean, which lies in the same bucket: counts, buckets and sums are exact.</remarks>
+    /// <summary>Copies new measurements from one of the ring thread's histograms into a standard .NET histogram.</summary>
+    /// <remarks>The new durations in each bucket are recorded as their mean, which falls into the same bucket. Counts, buckets and sums therefore stay exact.</remarks>
     private sealed class HistogramFeed(Metric metric, Histogram<double> instrument)
     {
         private readonly Dictionary<string, DurationCounts> _fed = new(StringComparer.Ordinal);

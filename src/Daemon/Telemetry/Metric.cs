@@ -2,49 +2,49 @@ using Membership.Links;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>What a metric's values mean.</summary>
+/// <summary>The instrument type of a metric.</summary>
 internal enum MetricKind
 {
-    /// <summary>Only rises, from 0 at the start of the daemon.</summary>
+    /// <summary>A value that starts at 0 when the daemon starts and only increases.</summary>
     Counter,
 
-    /// <summary>A sum that rises and falls.</summary>
+    /// <summary>A sum that can increase and decrease.</summary>
     UpDown,
 
-    /// <summary>A value of now.</summary>
+    /// <summary>A value measured at the current moment.</summary>
     Gauge,
 
-    /// <summary>Durations in buckets.</summary>
+    /// <summary>A distribution of durations in buckets.</summary>
     Histogram,
 }
 
-/// <summary>One attribute of a value.</summary>
+/// <summary>A metric label (an attribute, in OpenTelemetry terms).</summary>
 internal readonly record struct Label(string Name, string Value);
 
-/// <summary>One value of a metric.</summary>
-/// <param name="Value">Of anything but a histogram.</param>
-/// <param name="Durations">Of a histogram.</param>
-/// <param name="Labels">Attributes that tell the values of one metric apart, always in the same order.</param>
+/// <summary>One data point of a metric.</summary>
+/// <param name="Value">The value of a counter or gauge. Unused for histograms.</param>
+/// <param name="Durations">The bucket counts of a histogram, or null for other kinds of metric.</param>
+/// <param name="Labels">The labels that distinguish the samples of one metric, always in the same order.</param>
 internal sealed record Sample(double Value, DurationCounts? Durations, params Label[] Labels)
 {
-    /// <summary>A value.</summary>
+    /// <summary>Creates a counter or gauge sample.</summary>
     public static Sample Of(double value, params Label[] labels) => new(value, null, labels);
 
-    /// <summary>Durations.</summary>
+    /// <summary>Creates a histogram sample.</summary>
     public static Sample Of(DurationCounts durations, params Label[] labels) => new(0, durations, labels);
 }
 
-/// <summary>A metric: the one definition behind the page, OTLP and the documentation.</summary>
-/// <param name="Name">OpenTelemetry's form: dotted, without unit.</param>
-/// <param name="Kind">What its values mean.</param>
-/// <param name="Unit">UCUM: <c>s</c>, <c>By</c>, <c>{message}</c>, or empty.</param>
-/// <param name="Help">One sentence.</param>
-/// <param name="Read">Its values in a snapshot; may be none.</param>
+/// <summary>The definition of a metric. The Prometheus endpoint, the OTLP export and the documentation all use this one definition.</summary>
+/// <param name="Name">The name in OpenTelemetry style, with dots and without a unit suffix.</param>
+/// <param name="Kind">The instrument type.</param>
+/// <param name="Unit">The unit in UCUM notation, such as <c>s</c>, <c>By</c> or <c>{message}</c>. May be empty.</param>
+/// <param name="Help">A short description, exported as the metric's help text.</param>
+/// <param name="Read">Returns the metric's samples from a snapshot. The result may be empty.</param>
 internal sealed record Metric(string Name, MetricKind Kind, string Unit, string Help, Func<TelemetrySnapshot, IEnumerable<Sample>> Read)
 {
-    /// <summary>The name on the page where the rule would give one that Prometheus reserves; null: by the rule.</summary>
+    /// <summary>An explicit Prometheus name, for cases where the derived name would be one that Prometheus reserves. Null to use the derived name.</summary>
     public string? PageName { get; init; }
 
-    /// <summary>The runtime's own meter has it too: OTLP takes it from there.</summary>
+    /// <summary>True if the .NET runtime's own meter also provides this metric. The OTLP export then uses the runtime's version.</summary>
     public bool IsOfRuntime { get; init; }
 }

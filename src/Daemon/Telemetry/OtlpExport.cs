@@ -8,19 +8,19 @@ using OpenTelemetry.Trace;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Sends metrics and spans to a collector. The one place that knows the OpenTelemetry packages.</summary>
-/// <remarks>A collector that cannot be reached loses measurements; nothing else of the daemon notices.</remarks>
+/// <summary>Exports metrics and trace spans to an OTLP collector. This is the only class that depends on the OpenTelemetry packages.</summary>
+/// <remarks>If the collector is unreachable, measurements are lost, but the rest of the daemon is unaffected.</remarks>
 internal sealed class OtlpExport : IDisposable
 {
-    /// <summary>An export that takes longer is given up.</summary>
+    /// <summary>The timeout of one export, in milliseconds.</summary>
     private const int ExportMillisecondsMax = 5000;
 
     private readonly MeterProvider _metrics;
     private readonly TracerProvider? _traces;
 
-    /// <param name="settings">Where to, and how.</param>
-    /// <param name="identity">Who sends.</param>
-    /// <param name="arrived">Told of each export of metrics whether the collector took it.</param>
+    /// <param name="settings">The collector's address, the protocol and the export interval.</param>
+    /// <param name="identity">The identity of this daemon, exported as resource attributes.</param>
+    /// <param name="arrived">Called after each metrics export with whether the collector accepted it.</param>
     public OtlpExport(TelemetryConfiguration settings, DaemonIdentity identity, Action<bool> arrived)
     {
         var collector = settings.Otlp ?? throw new ArgumentException("no collector is configured", nameof(settings));
@@ -39,7 +39,7 @@ internal sealed class OtlpExport : IDisposable
             .Build();
     }
 
-    /// <summary>Sends what is left, then ends.</summary>
+    /// <summary>Flushes the pending telemetry and shuts down the exporters.</summary>
     public void Dispose()
     {
         _traces?.Dispose();
@@ -54,7 +54,7 @@ internal sealed class OtlpExport : IDisposable
         return exporter;
     }
 
-    /// <summary>The package tells only its own event source that nothing arrives.</summary>
+    /// <summary>Reports the result of each export to a callback, because the OpenTelemetry package reports failures only to its own EventSource.</summary>
     private sealed class ToldExporter(OtlpExporterOptions options, Action<bool> arrived) : OtlpMetricExporter(options)
     {
         public override ExportResult Export(in Batch<OpenTelemetry.Metrics.Metric> metrics)

@@ -1,18 +1,18 @@
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Limits on unauthenticated HTTP requests. The daemon's page and <c>mbr page</c> enforce the same ones.</summary>
+/// <summary>Limits on unauthenticated HTTP requests. The daemon's HTTP endpoint and <c>mbr page</c> both enforce them.</summary>
 internal static class PageLimits
 {
-    /// <summary>Concurrent connections. Further ones are closed at once.</summary>
+    /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     public const int ConnectionsMax = 64;
 
-    /// <summary>Bytes of a request line. A longer one gets status 414.</summary>
+    /// <summary>The maximum length of a request line in bytes. A longer line is rejected with status 414.</summary>
     public const int RequestLineBytesMax = 2048;
 
-    /// <summary>Bytes of all headers of a request. More get status 431.</summary>
+    /// <summary>The maximum total size of a request's headers in bytes. Larger headers are rejected with status 431.</summary>
     public const int HeaderBytesMax = 8192;
 
-    /// <summary>Headers of a request. More get status 431.</summary>
+    /// <summary>The maximum number of headers in a request. A request with more is rejected with status 431.</summary>
     public const int HeadersMax = 32;
 
     /// <summary>How long a client may take to send its request line and headers.</summary>

@@ -13,11 +13,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The HTTP page: /metrics, /livez, /readyz and /healthz, read-only, without names of anybody's data; and what <see cref="Others"/> adds.</summary>
-/// <remarks>It knows no users. Whoever reaches the address may read; it belongs on loopback or a management network.</remarks>
+/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that <see cref="Others"/> handles.</summary>
+/// <remarks>There is no authentication, so anyone who can reach the address can read it. Bind it to loopback or a management network.</remarks>
 internal sealed class PageServer : IAsyncDisposable
 {
-    private static readonly TimeSpan KeptAlive = TimeSpan.FromSeconds(75);   // longer than the usual pace of scraping
+    private static readonly TimeSpan KeptAlive = TimeSpan.FromSeconds(75);   // Longer than the usual scrape interval.
 
     private readonly WebApplication _app;
     private readonly PageHosts _hosts;
@@ -31,14 +31,14 @@ internal sealed class PageServer : IAsyncDisposable
         Address = new Uri($"http://{address}/");
     }
 
-    /// <summary>Where it is served.</summary>
+    /// <summary>The base URL of the HTTP endpoint.</summary>
     public Uri Address { get; }
 
-    /// <summary>Answers for other paths; false: there is no such page. Set when the rest of the daemon is there.</summary>
+    /// <summary>Handles requests for all other paths, and returns false if the path is unknown. Set once the rest of the daemon has started.</summary>
     public Func<HttpContext, Task<bool>> Others { get; set; } = static _ => Task.FromResult(false);
 
-    /// <summary>Listens.</summary>
-    /// <exception cref="IOException">The address is in use or not of this machine.</exception>
+    /// <summary>Starts the HTTP server on the given address.</summary>
+    /// <exception cref="IOException">The address is in use or is not assigned to this host.</exception>
     public static async Task<PageServer> StartAsync(
         IPEndPoint address, TelemetrySource source, CurrentConfiguration current, ILoggerFactory loggers)
     {
@@ -90,20 +90,20 @@ internal sealed class PageServer : IAsyncDisposable
         var path = context.Request.Path.Value;
         if (path is not ("/metrics" or "/livez" or "/readyz" or "/healthz"))
         {
-            if (!await Others(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "there are /metrics, /livez, /readyz and /healthz\n");
+            if (!await Others(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
             return;
         }
         if (!HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method))
         {
             context.Response.Headers.Allow = "GET, HEAD";
-            await WriteAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is for reading only\n");
+            await WriteAsync(context, StatusCodes.Status405MethodNotAllowed, "this endpoint is read-only; use GET or HEAD\n");
             return;
         }
         var snapshot = await source.TakeAsync(context.RequestAborted);
         await (path switch
         {
             "/metrics" => snapshot is null
-                ? WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "the ring thread has never answered\n")
+                ? WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "the ring thread has not responded yet\n")
                 : WriteAsync(context, StatusCodes.Status200OK, PrometheusText.Write(MetricTable.All, snapshot), PrometheusText.ContentType),
             "/livez" => WriteAsync(context, HealthChecks.Live(snapshot)),
             "/readyz" => ReadyAsync(context, snapshot),
@@ -115,10 +115,10 @@ internal sealed class PageServer : IAsyncDisposable
     {
         "" => WriteAsync(context, HealthChecks.Ready(snapshot, wantsQuorum: false)),
         "required" => WriteAsync(context, HealthChecks.Ready(snapshot, wantsQuorum: true)),
-        _ => WriteAsync(context, StatusCodes.Status400BadRequest, "quorum may only be \"required\"\n"),
+        _ => WriteAsync(context, StatusCodes.Status400BadRequest, "the only valid value of the quorum parameter is \"required\"\n"),
     };
 
-    // Probes send any Host header, so it never changes the status. Under a foreign name the checks have no sentences.
+    // Health probes send arbitrary Host headers, so the header never affects the status code. For a host name that is not allowed, the details are omitted.
     private async Task HealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
     {
         var checks = HealthChecks.All(snapshot, _showsReasons);
@@ -153,7 +153,7 @@ internal sealed class PageServer : IAsyncDisposable
         if (!HttpMethods.IsHead(context.Request.Method)) await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
     }
 
-    /// <summary>Leaves the signals of the process to the daemon.</summary>
+    /// <summary>A host lifetime that does nothing, so that the daemon handles process signals instead of ASP.NET Core.</summary>
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

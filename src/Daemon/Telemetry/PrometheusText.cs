@@ -4,13 +4,13 @@ using Membership.Links;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Writes metrics in Prometheus' text format 0.0.4. Pure.</summary>
+/// <summary>Formats metrics in the Prometheus text exposition format, version 0.0.4. Has no side effects.</summary>
 internal static class PrometheusText
 {
-    /// <summary>Of the answer.</summary>
+    /// <summary>The HTTP Content-Type of the Prometheus text format.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <summary>All metrics with their values in <paramref name="snapshot"/>; one that has none is left out.</summary>
+    /// <summary>Formats the metrics with their values from <paramref name="snapshot"/>. Metrics without samples are omitted.</summary>
     public static string Write(IEnumerable<Metric> metrics, TelemetrySnapshot snapshot)
     {
         var text = new StringBuilder(16 * 1024);
@@ -18,7 +18,7 @@ internal static class PrometheusText
         return text.ToString();
     }
 
-    /// <summary>The name of a metric on the page: dots become underscores, unit and <c>_total</c> are added.</summary>
+    /// <summary>Returns a metric's Prometheus name. Dots become underscores, and the unit suffix and, for counters, <c>_total</c> are appended.</summary>
     public static string NameOf(Metric metric)
     {
         if (metric.PageName is { } own) return own;
@@ -31,7 +31,7 @@ internal static class PrometheusText
         return metric.Kind == MetricKind.Counter ? name + "_total" : name;
     }
 
-    /// <summary>A label's value between its quotes.</summary>
+    /// <summary>Escapes a label value for use between quotes.</summary>
     public static string Escape(string value) =>
         value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 

@@ -2,10 +2,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Removes what unauthenticated readers may not see unless <c>api.page_shows</c> is <c>reasons</c>.</summary>
+/// <summary>Removes details that unauthenticated readers may see only if <c>api.page_shows</c> is set to <c>reasons</c>.</summary>
 /// <remarks>
-/// Sentences can quote program output, fence device addresses and the configuration file. Only the kinds listed here keep their
-/// sentences, so a new kind, or one that only a newer node knows, is redacted. List a kind only if none of its sentences quotes anything.
+/// Problem and event texts can quote program output, fence device addresses and the configuration file. Only the kinds in the allow lists keep their text, so a new kind, or one that only a newer node knows, is redacted by default. Add a kind only if none of its texts quotes such data.
 /// </remarks>
 internal static class Redaction
 {
@@ -20,7 +19,7 @@ internal static class Redaction
 
     private static readonly HashSet<string> PublicEvents = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
 
-    /// <summary>The problem itself if its kind is public, otherwise a copy that names only its kind and subject.</summary>
+    /// <summary>Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.</summary>
     public static Problem Of(Problem problem)
     {
         var kind = problem.Id.Split(':')[0];
@@ -32,12 +31,12 @@ internal static class Redaction
             Level = problem.Level,
             About = problem.About,
             Text = Summary(kind, problem.About),
-            Next = "This page does not show the details; mbr does.",
+            Next = "This page does not show the details. Use mbr to see them.",
             Command = isResource ? $"mbr why {problem.About}" : "mbr status",
         };
     }
 
-    /// <summary>A copy of a history event without its reason, and without its text unless its kind is public.</summary>
+    /// <summary>Returns a copy of a history event without its reason. The text is replaced by a generic one unless the event's kind is public.</summary>
     public static HistoryEvent Of(HistoryEvent happened) => new(happened)
     {
         Reason = "",
@@ -61,7 +60,7 @@ internal static class Redaction
         "fence-device" => $"A fence device of {about} needs attention.",
         "fence-missing" => "Some nodes cannot be fenced.",
         "fence-running" => $"{about} is being fenced.",
-        "machine-off" => $"{about} was fenced and stays off.",
+        "machine-off" => $"{about} was fenced and remains powered off.",
         "watchdog" => $"The watchdog of {about} needs attention.",
         "witness" => $"The witness {about} needs attention.",
         "file-mistake" => $"The configuration file of {about} has an error.",

@@ -2,13 +2,13 @@ using Membership.Daemon.Views;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Who is measured, as OpenTelemetry's resource attributes.</summary>
+/// <summary>The OpenTelemetry resource attributes that identify this daemon.</summary>
 internal static class Resource
 {
-    /// <summary>Name of the service, for all daemons of all clusters.</summary>
+    /// <summary>The value of service.name, which is the same for all daemons in all clusters.</summary>
     public const string ServiceName = "membershipd";
 
-    /// <summary>In a fixed order.</summary>
+    /// <summary>Returns the resource attributes of a daemon, always in the same order.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Of(DaemonIdentity identity) =>
     [
         new("service.name", ServiceName),

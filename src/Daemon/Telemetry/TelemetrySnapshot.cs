@@ -8,21 +8,21 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Everything metrics and health checks read, at one moment.</summary>
-/// <param name="Identity">Who this daemon is.</param>
-/// <param name="Ring">As the ring thread last told it.</param>
-/// <param name="IsFresh">False: the ring thread did not answer just now, <paramref name="Ring"/> is the last known.</param>
-/// <param name="Process">This process.</param>
+/// <summary>A snapshot of all the data that metrics and health checks read.</summary>
+/// <param name="Identity">The identity of this daemon.</param>
+/// <param name="Ring">The most recent sample from the ring thread.</param>
+/// <param name="IsFresh">False if the ring thread did not respond in time. <paramref name="Ring"/> then holds the last known values.</param>
+/// <param name="Process">The process-level measurements.</param>
 internal sealed record TelemetrySnapshot(DaemonIdentity Identity, RingSample Ring, bool IsFresh, ProcessSample Process)
 {
-    /// <summary>What is wrong, as this node judges it and others tell.</summary>
+    /// <summary>The current problems, as detected by this node or reported by other nodes.</summary>
     public IReadOnlyList<V1.Problem> Problems { get; init; } = [];
 
-    /// <summary>The configuration that belongs to it.</summary>
+    /// <summary>The configuration that was active when the ring sample was taken.</summary>
     public ClusterConfiguration Configuration => Ring.Configuration;
 }
 
-/// <summary>The ring thread's part, copied there in one go.</summary>
+/// <summary>The telemetry values that the ring thread owns, copied on that thread in one step.</summary>
 internal sealed record RingSample(
     ClusterConfiguration Configuration,
     Instant Now,
@@ -41,7 +41,7 @@ internal sealed record RingSample(
     RingReading Metrics,
     ResourceReading Resources)
 {
-    /// <summary>Copies it. Ring thread only.</summary>
+    /// <summary>Copies the current values. Call only on the ring thread.</summary>
     public static RingSample Take(RingView ring, NodeStates states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> groupsShown) => new(
         configuration,
         ring.Now,

@@ -4,21 +4,21 @@ using Membership.Daemon.Views;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Gives snapshots: asks the ring thread, but never waits long for it.</summary>
+/// <summary>Produces telemetry snapshots by querying the ring thread with a short timeout.</summary>
 internal sealed class TelemetrySource(DaemonIdentity identity, StatusSource<RingSample> ring, Func<ProcessSample> process)
 {
     private TelemetrySnapshot? _last;
 
-    /// <summary>The snapshot last taken, however old; null before the first.</summary>
+    /// <summary>The most recent snapshot, regardless of its age, or null if none has been taken yet.</summary>
     public TelemetrySnapshot? Last => Volatile.Read(ref _last);
 
-    /// <summary>Tells what is wrong; set once by whoever judges it.</summary>
+    /// <summary>Returns the current problems. Set once by the component that evaluates them.</summary>
     public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> Judge { get; set; } = static _ => Task.FromResult<IReadOnlyList<V1.Problem>>([]);
 
-    /// <summary>Takes a snapshot; null when the ring thread has never answered, or has ended before it did.</summary>
+    /// <summary>Takes a snapshot. Returns null if the ring thread has never responded, or stopped before its first response.</summary>
     public async Task<TelemetrySnapshot?> TakeAsync(CancellationToken cancellationToken)
     {
-        var judging = JudgeAsync(cancellationToken);   // both may wait for the ring thread
+        var judging = JudgeAsync(cancellationToken);   // Run both queries concurrently, because each may wait for the ring thread.
         var (sample, isFresh) = await AskAsync(cancellationToken);
         var problems = await judging;
         if (sample is null) return null;
@@ -47,7 +47,7 @@ internal sealed class TelemetrySource(DaemonIdentity identity, StatusSource<Ring
         }
         catch (RingStoppedException)
         {
-            return (Last?.Ring, false);   // the daemon ends: what is known stays readable until it has
+            return (Last?.Ring, false);   // The daemon is shutting down. Serve the last known values until it exits.
         }
     }
 }

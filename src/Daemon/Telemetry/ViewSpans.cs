@@ -8,32 +8,32 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>One span for each installation of a view, with gather, commit and recovery as its events.</summary>
+/// <summary>Emits one trace span for each view change, with the gather, commit and recovery phases as span events.</summary>
 internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
 {
-    /// <summary>Name of the span.</summary>
+    /// <summary>The name of the view change span.</summary>
     public const string SpanName = "membership.view.install";
 
-    /// <summary>Events waiting; more are left out, and a span may then lack some of its events.</summary>
+    /// <summary>The maximum number of queued events. Further events are dropped, so a span may be incomplete.</summary>
     public const int QueueMax = 1024;
 
     private readonly Channel<RingEvent> _events = Channel.CreateBounded<RingEvent>(new BoundedChannelOptions(QueueMax)
     {
         SingleReader = true,
         AllowSynchronousContinuations = false,
-        FullMode = BoundedChannelFullMode.Wait,   // TryWrite refuses
+        FullMode = BoundedChannelFullMode.Wait,   // Makes TryWrite fail when the queue is full.
     });
     private readonly List<ActivityEvent> _steps = [];
     private Instant? _since;
 
-    /// <summary>Takes an event. Ring thread, never waits.</summary>
+    /// <summary>Queues a ring event if it belongs to a view change. Called on the ring thread and never blocks.</summary>
     public void Add(RingEvent happened)
     {
         if (happened is RingEvent.View { Value.Transitional: false } or RingEvent.OfNode { Fact: NodeFact.Ring { Fact: TotemFact.Gathering or TotemFact.StateChanged } })
             _events.Writer.TryWrite(happened);
     }
 
-    /// <summary>Writes spans until cancelled.</summary>
+    /// <summary>Turns the queued events into spans until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -45,7 +45,7 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 

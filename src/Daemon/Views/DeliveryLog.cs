@@ -4,15 +4,15 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>The recent messages and views of this daemon in their one order: written once by the ring thread, read by any number of subscribers at their own pace.</summary>
-/// <remarks>A <see cref="RecordRing"/>; whoever reads it reads all of it.</remarks>
-/// <param name="bytes">Size of the ring, a power of two from 256 KiB on.</param>
+/// <summary>Stores this daemon's recent messages and views in total order. The ring thread writes each record once, and any number of subscribers read independently.</summary>
+/// <remarks>The records are in a <see cref="RecordRing"/>. Unlike in the group log, every reader reads every record.</remarks>
+/// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
 internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordRing(bytes, Unsafe.SizeOf<DeliveryRecord>())
 {
     private readonly BatchSignal _signal = new();
-    private long _publishedPositionBefore;   // written before what is published, the position after it: equal means that they belong together
+    private long _publishedPositionBefore;   // Written before the published offset, and the last position after it. If the two positions match, the offset belongs to them.
 
-    /// <summary>Adds a message; readers see it after <see cref="Publish"/>. Ring thread only.</summary>
+    /// <summary>Appends a message, which becomes visible to readers after <see cref="Publish"/>. Call only on the ring thread.</summary>
     public void Append(in Delivery delivery, ReadOnlySpan<byte> payload, long time)
     {
         ref var record = ref Add<DeliveryRecord>(payload, out _);
@@ -30,14 +30,14 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
         record.Service = delivery.Service;
     }
 
-    /// <summary>Adds a view by its revision in the <see cref="ViewHistory"/>. Ring thread only.</summary>
+    /// <summary>Appends a reference to a view, by its revision in the <see cref="ViewHistory"/>. Call only on the ring thread.</summary>
     public void AppendView(ulong revision, long time)
     {
         ref var record = ref Add<DeliveryRecord>([], out _);
         record = new DeliveryRecord { Prefix = record.Prefix, Time = time, Counter = revision, IsView = true };
     }
 
-    /// <summary>Lets readers see what was added and wakes those who wait. Ring thread only, once per batch.</summary>
+    /// <summary>Makes the appended records visible and wakes the waiting readers. Call it once per batch, on the ring thread.</summary>
     public void Publish()
     {
         Volatile.Write(ref _publishedPositionBefore, NextPosition - 1);
@@ -45,17 +45,17 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
         _signal.Raise();
     }
 
-    /// <summary>Nothing will be added any more: readers end after what is published. Ring thread, or any thread after it has ended.</summary>
+    /// <summary>Marks the log as complete, so that readers stop after the last published record. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
     public void End()
     {
         MarkEnded();
         _signal.Raise();
     }
 
-    /// <summary>A task that ends when something is published after this call.</summary>
+    /// <summary>Returns a task that completes the next time that records are published.</summary>
     internal Task Arm() => _signal.Arm();
 
-    /// <summary>A reader of what is published from now on.</summary>
+    /// <summary>Creates a reader for the records that are published from now on.</summary>
     public DeliveryReader ReadFromNow()
     {
         while (true)
@@ -67,7 +67,7 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
         }
     }
 
-    /// <summary>A reader of what follows <paramref name="position"/>, or null with the oldest position that can still be resumed after.</summary>
+    /// <summary>Creates a reader for the records after <paramref name="position"/>, or returns null if that position is unavailable. Also returns the oldest resumable position.</summary>
     public DeliveryReader? ReadAfter(long position, out long oldest)
     {
         oldest = OldestResumable();

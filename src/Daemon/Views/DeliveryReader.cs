@@ -2,21 +2,21 @@ using Membership.Daemon.Streams;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>One subscriber's place in the <see cref="DeliveryLog"/>. Used by one task at a time.</summary>
-/// <param name="log">What is read.</param>
-/// <param name="offset">Of the first record to read.</param>
-/// <param name="position">Events up to this one are left out.</param>
+/// <summary>One subscriber's cursor in the <see cref="DeliveryLog"/>. Only one task may use it at a time.</summary>
+/// <param name="log">The log to read.</param>
+/// <param name="offset">The offset of the first record to read.</param>
+/// <param name="position">The position to start after. Events up to and including it are skipped.</param>
 internal sealed class DeliveryReader(DeliveryLog log, long offset, long position) : IPacedReader
 {
     private byte[] _payload = GC.AllocateUninitializedArray<byte>(RecordRing.InlineBytesMax);
     private long _next = offset;
 
-    /// <summary>Position of the last event read, or the one it began after.</summary>
+    /// <summary>The position of the last event read, or the start position if no event has been read yet.</summary>
     public long Position { get; private set; } = position;
 
     public long Unread => Volatile.Read(ref _next);
 
-    /// <summary>The next event; the payload is valid until the next call.</summary>
+    /// <summary>Reads the next event. The payload is valid until the next call.</summary>
     public ReadResult Next(out DeliveryRecord record, out ReadOnlySpan<byte> payload)
     {
         payload = default;
@@ -24,14 +24,14 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
         {
             var found = log.Read(ref _next, log.Published, out record, out var at);
             if (found != ReadResult.Event) return found;
-            if (record.Position <= Position) continue;   // from the index to the place a resumed reader asked for
+            if (record.Position <= Position) continue;   // A resumed reader starts at an index entry and skips ahead to its position.
             if (!TryPayload(at, record.Prefix, out payload)) return ReadResult.Overwritten;
             Position = record.Position;
             return ReadResult.Event;
         }
     }
 
-    /// <summary>Waits until there is more to read, or the log has ended (false).</summary>
+    /// <summary>Waits until more events are available. Returns false if the log has ended.</summary>
     public async ValueTask<bool> WaitAsync(CancellationToken cancellationToken)
     {
         while (log.LastPosition <= Position)
@@ -49,7 +49,7 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
         if (!log.TryPayload(at, record, out payload)) return false;
         if (record.Size > RecordRing.ReusedBytesMax) return true;
         if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(RecordRing.ReusedBytesMax);
-        payload.CopyTo(_payload);   // in the log it may be overwritten at any moment
+        payload.CopyTo(_payload);   // Copy first, because the writer may overwrite the log at any moment.
         payload = _payload.AsSpan(0, payload.Length);
         return log.IsIntact(at, record);
     }

@@ -5,55 +5,55 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Header of one record in the delivery log, 80 bytes.</summary>
+/// <summary>The 80-byte header of one record in the delivery log.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 8)]
 internal struct DeliveryRecord
 {
-    /// <summary>Length, payload bytes and position.</summary>
+    /// <summary>The record length, payload size and log position.</summary>
     public RecordPrefix Prefix;
 
-    /// <summary>CLOCK_MONOTONIC, nanoseconds.</summary>
+    /// <summary>The time of the event, in CLOCK_MONOTONIC nanoseconds.</summary>
     public long Time;
 
-    /// <summary>Number of the frame.</summary>
+    /// <summary>The sequence number of the Totem frame that carried the message.</summary>
     public ulong Seq;
 
-    /// <summary>The sender's count, or the revision of a view.</summary>
+    /// <summary>For a message, its number in the sender's message counter. For a view, its revision.</summary>
     public ulong Counter;
 
-    /// <summary>The sender's boot.</summary>
+    /// <summary>The incarnation id of the sending daemon.</summary>
     public ulong SenderBoot;
 
-    /// <summary>Sequence of the ring that ordered it.</summary>
+    /// <summary>The sequence number of the ring that ordered the message.</summary>
     public ulong RingSequence;
 
-    /// <summary>Incarnation of the ring that ordered it.</summary>
+    /// <summary>The incarnation of the ring that ordered the message.</summary>
     public ulong RingIncarnation;
 
-    /// <summary>Representative of the ring that ordered it.</summary>
+    /// <summary>The representative node of the ring that ordered the message.</summary>
     public ushort RingRepresentative;
 
-    /// <summary>Originating node.</summary>
+    /// <summary>The id of the node that sent the message.</summary>
     public ushort Sender;
 
-    /// <summary>Place in the frame.</summary>
+    /// <summary>The index of the message within its frame.</summary>
     public int Index;
 
-    /// <summary>It is a view, not a message; <see cref="Counter"/> is its revision.</summary>
+    /// <summary>True if the record is a view instead of a message. <see cref="Counter"/> then holds the view's revision.</summary>
     public bool IsView;
 
-    /// <summary>Guarantee asked for.</summary>
+    /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>
     public byte Level;
 
-    /// <summary>Layer it is for.</summary>
+    /// <summary>The id of the service layer to which the message is addressed.</summary>
     public byte Service;
 
-    /// <summary>Payload bytes.</summary>
+    /// <summary>The payload size in bytes.</summary>
     public readonly int Size => Prefix.Size;
 
-    /// <summary>Place in this daemon's stream, from 1.</summary>
+    /// <summary>The record's position in this daemon's event stream, starting at 1.</summary>
     public readonly long Position => Prefix.Position;
 
-    /// <summary>The ring that ordered it.</summary>
+    /// <summary>The id of the ring that ordered the message.</summary>
     public readonly RingId Ring => new(new NodeId(RingRepresentative), RingSequence, RingIncarnation);
 }

@@ -7,8 +7,8 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Writes events straight into the bytes of a SubscribeResponse (membership.proto), because a message object per delivery would cost more than the delivery.</summary>
-/// <remarks>One per stream: it remembers which ring and which boots the reader knows. Not thread-safe.</remarks>
+/// <summary>Serializes events directly into the wire format of a SubscribeResponse (membership.proto), because allocating a message object for each delivery would cost more than the delivery itself.</summary>
+/// <remarks>Each stream needs its own encoder, because the encoder remembers which ring id and sender incarnations it has sent to the client. Not thread-safe.</remarks>
 internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
 {
     private const int HashBytes = 8;
@@ -17,10 +17,10 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
     private RingId _ring = RingId.None;
     private byte[] _ringText = [];
 
-    /// <summary>Says which boot of the daemon speaks; no event.</summary>
+    /// <summary>Writes the daemon's incarnation id into the response. The field does not count as an event.</summary>
     public void Boot(ulong boot) => Boot(Proto.SubscribeResponse.BootFieldNumber, boot);
 
-    /// <summary>Adds a message.</summary>
+    /// <summary>Adds a delivered message to the response.</summary>
     public void Message(in DeliveryRecord record, ReadOnlySpan<byte> payload)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
@@ -52,14 +52,14 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
         Close(happened);
     }
 
-    /// <summary>Adds a view; the reader is told ring and boots again with the next message.</summary>
+    /// <summary>Adds a view to the response. The following messages repeat the ring id and the sender incarnations.</summary>
     public void View(long position, long time, Proto.View view)
     {
         _ring = RingId.None;
         AddMessage(position, time, view, Proto.RingEvent.ViewFieldNumber);
     }
 
-    /// <summary>Adds the last event of a reader that was too slow.</summary>
+    /// <summary>Adds the final event for a client that is being disconnected for reading too slowly.</summary>
     public void Cut(long position, long time, Proto.Cut cut) => AddMessage(position, time, cut, Proto.RingEvent.CutFieldNumber);
 
     private void AddMessage(long position, long time, IMessage message, int field)

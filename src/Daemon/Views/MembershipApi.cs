@@ -12,9 +12,9 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>MembershipService of proto/membership/v1/membership.proto: status, views, and the raw ordered ring.</summary>
+/// <summary>Implements MembershipService (proto/membership/v1/membership.proto): status, views and totally ordered multicast directly on the ring.</summary>
 /// <remarks>
-/// Streams end with UNAVAILABLE when the daemon stops: the server sees to it. Multicast streams end by themselves before that, after their last receipt.
+/// The server ends all streams with UNAVAILABLE when the daemon stops. Multicast streams end on their own before that, after their last receipt.
 /// </remarks>
 [BindServiceMethod(typeof(MembershipApiBinding), nameof(MembershipApiBinding.BindService))]
 internal sealed class MembershipApi(
@@ -31,23 +31,23 @@ internal sealed class MembershipApi(
     ClientCuts cuts,
     CancellationToken leaving) : Proto.MembershipService.MembershipServiceBase, IAbility
 {
-    /// <summary>Multicast streams open at a time.</summary>
+    /// <summary>The maximum number of concurrent Multicast streams.</summary>
     public const int MulticastStreamsMax = 128;
 
-    /// <summary>Subscribe and WatchViews streams open at a time.</summary>
+    /// <summary>The maximum combined number of concurrent Subscribe and WatchViews streams.</summary>
     public const int WatchStreamsMax = 1024;
 
     private readonly string _boot = ProtoViews.Boot(boot);
     private readonly StreamGate _multicasts = new(MulticastStreamsMax, "messages are sent by");
     private readonly StreamGate _watches = new(WatchStreamsMax, "views and messages are watched by");
 
-    /// <summary>Refuses new Multicast calls; ends when those under way have written their last receipt. To be called once <c>leaving</c> has fired and the ring thread has ended.</summary>
+    /// <summary>Rejects new Multicast calls and completes when all open ones have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
     public Task MulticastsEndAsync() => _multicasts.CloseAsync(ApiErrors.LeavingSentence);
 
-    /// <summary>Streams of the raw ring for telemetry.</summary>
+    /// <summary>Statistics about this service's streams, for telemetry.</summary>
     public ClientsNow Clients => new(_multicasts.Count + _watches.Count, 0, _multicasts.Gone + _watches.Gone, _multicasts.Cut + _watches.Cut, cuts.Since);
 
-    /// <summary>Multicast calls under way.</summary>
+    /// <summary>The number of open Multicast calls.</summary>
     public int MulticastCount => _multicasts.Count;
 
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
@@ -58,8 +58,8 @@ internal sealed class MembershipApi(
 
     public override Task<Proto.GetStatusResponse> GetStatus(Proto.GetStatusRequest request, ServerCallContext context) => StatusAsync(context.CancellationToken).OrStopped();
 
-    /// <summary>How things are.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Returns the current status of the cluster as this node sees it.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.GetStatusResponse> StatusAsync(CancellationToken cancellationToken)
     {
         var (ring, isFresh, problems, nextFailure) = await look(cancellationToken);
@@ -80,7 +80,7 @@ internal sealed class MembershipApi(
             await responseStream.WriteAsync(new Proto.WatchViewsResponse { View = view is null ? null : protoViews.Of(view), Boot = _boot }, context.CancellationToken);
     }
 
-    /// <summary>Subscribe, with responses that are bytes already (see <see cref="EventEncoder"/>).</summary>
+    /// <summary>Handles the Subscribe RPC with pre-serialized responses (see <see cref="EventEncoder"/>).</summary>
     public async Task Subscribe(Proto.SubscribeRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.Enter();
@@ -94,7 +94,7 @@ internal sealed class MembershipApi(
         for (var isFirst = true; ; isFirst = false)
         {
             var isTooSlow = !isAfterRestart && Fill(encoder, reader, request.ViewsOnly);
-            if (isTooSlow) cuts.Add(open, Caller.Of(context).Identity, "its stream of the raw ring", ClientCuts.Overtaken, "It can resume after the position it was told, beyond the gap");
+            if (isTooSlow) cuts.Add(open, Caller.Of(context).Identity, "its subscription to the ring's messages", ClientCuts.Overtaken, "The client can skip the lost events and continue from the resume position that it was sent");
             if (isAfterRestart || isTooSlow) encoder.Cut(reader.Position, host.Clock.Absolute(host.Clock.Now), isAfterRestart ? CutByRestart() : CutAt(log.OldestResumable()));
             if (isFirst || !encoder.IsEmpty)
             {
@@ -103,11 +103,11 @@ internal sealed class MembershipApi(
                 encoder.Clear();
             }
             if (isAfterRestart || isTooSlow) return;
-            if (!await reader.WaitAsync(cancellationToken)) throw ApiErrors.Stopped("the daemon has left the cluster and stops");
+            if (!await reader.WaitAsync(cancellationToken)) throw ApiErrors.Stopped("the daemon has left the cluster and is shutting down");
         }
     }
 
-    /// <summary>Multicast, with responses that are bytes already.</summary>
+    /// <summary>Handles the Multicast RPC with pre-serialized responses.</summary>
     public async Task Multicast(IAsyncStreamReader<Proto.MulticastRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         using var open = _multicasts.Enter();
@@ -129,7 +129,7 @@ internal sealed class MembershipApi(
         catch
         {
             await abandoned.CancelAsync();
-            await ((Task)submitting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // what ended the writing is what counts
+            await ((Task)submitting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // The write error is the one to propagate.
             submitting.LogOnFailure("submitting the messages of a multicast call");
             throw;
         }
@@ -137,10 +137,10 @@ internal sealed class MembershipApi(
     }
 
     private static Proto.Cut CutByRestart() =>
-        new() { Reason = "the daemon was restarted: its positions begin anew, and what came between is not known here. Begin with the current view." };
+        new() { Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view." };
 
     private static Proto.Cut CutAt(long resume) =>
-        new() { Resume = (ulong)resume, Reason = $"{ClientCuts.Overtaken} Events after position {resume} are still kept." };
+        new() { Resume = (ulong)resume, Reason = $"{ClientCuts.Overtaken} Events after position {resume} are still available." };
 
     private async Task SubmitAllAsync(IAsyncStreamReader<Proto.MulticastRequest> requests, ReceiptWindow window, CancellationToken cancellationToken)
     {
@@ -153,7 +153,7 @@ internal sealed class MembershipApi(
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
-            throw ApiErrors.Leaving(ApiErrors.LeavingSentence);   // told after the receipts of everything that was taken
+            throw ApiErrors.Leaving(ApiErrors.LeavingSentence);   // The client gets this error after the receipts of all accepted messages.
         }
         finally
         {
@@ -161,7 +161,7 @@ internal sealed class MembershipApi(
         }
     }
 
-    // The ring thread is woken once a request: woken by the first message it would send that one alone, ahead of the others.
+    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it with the rest.
     private async ValueTask SubmitAsync(Proto.MulticastRequest request, ReceiptWindow window, CancellationToken cancellationToken)
     {
         var level = request.Level == Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
@@ -169,7 +169,7 @@ internal sealed class MembershipApi(
         {
             foreach (var payload in request.Payloads)
             {
-                if (window.IsFull) host.WakeForSubmits();   // room only comes from what lies there
+                if (window.IsFull) host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
                 var tag = await window.TakeAsync(cancellationToken);
                 if (payload.Length > messageBytesMax) window.Refuse(tag, receipts.TooLarge, host.Clock.Absolute(host.Clock.Now));
                 else
@@ -214,16 +214,16 @@ internal sealed class MembershipApi(
         {
             throw ApiErrors.OutOfRange(
                 "POSITION_AHEAD",
-                $"position {after} has not been reached, the last is {log.LastPosition}: positions begin anew when the daemon restarts. Subscribe again with after_position 0.",
+                $"position {after} is ahead of the last position, {log.LastPosition}. Positions reset when the daemon restarts. Subscribe again with after_position 0.",
                 ("last_position", log.LastPosition.ToString(CultureInfo.InvariantCulture)));
         }
         return log.ReadAfter((long)after, out var oldest) ?? throw ApiErrors.OutOfRange(
             "POSITION_GONE",
-            $"events after position {after} are no longer kept; the oldest that can be resumed after is {oldest}. Subscribe again with after_position {oldest}, or with 0 for the current view.",
+            $"events after position {after} are no longer available. The oldest resumable position is {oldest}. Subscribe again with after_position {oldest}, or with 0 to start from the current view.",
             ("oldest_position", oldest.ToString(CultureInfo.InvariantCulture)));
     }
 
-    // True when the reader fell behind what is kept.
+    // Fills the next response. Returns true if the reader has fallen behind the retained events.
     private bool Fill(EventEncoder encoder, DeliveryReader reader, bool viewsOnly)
     {
         while (!encoder.IsFull)

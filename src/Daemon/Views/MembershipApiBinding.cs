@@ -4,10 +4,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Binds <see cref="MembershipApi"/> as generated code does, but its streams of messages with responses that are bytes already.</summary>
+/// <summary>Binds <see cref="MembershipApi"/> like the generated gRPC code, except that the message streams use pre-serialized responses.</summary>
 internal static class MembershipApiBinding
 {
-    /// <summary>Found by its name through <see cref="BindServiceMethodAttribute"/>.</summary>
+    /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
     public static void BindService(ServiceBinderBase binder, MembershipApi? service) =>
         Proto.MembershipService.BindService(new StreamReplacer(binder, service), service);
 

@@ -6,19 +6,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>What the abilities of a daemon share.</summary>
-/// <param name="Host">The ring thread.</param>
-/// <param name="Identity">Who this daemon is.</param>
-/// <param name="Verdicts">Recent verdicts about quorum.</param>
-/// <param name="Sentences">Puts names into sentences of the cores.</param>
-/// <param name="Counters">What happens outside the ring thread.</param>
-/// <param name="StateDirectory">This node's memory across restarts.</param>
-/// <param name="Logger">The daemon's log.</param>
+/// <summary>The dependencies that the daemon's feature modules share.</summary>
+/// <param name="Host">The interface to the ring thread.</param>
+/// <param name="Identity">The identity of this daemon.</param>
+/// <param name="Verdicts">The recent quorum states.</param>
+/// <param name="Sentences">Replaces node ids with node names in messages from the protocol cores.</param>
+/// <param name="Counters">The counters that are updated outside the ring thread.</param>
+/// <param name="StateDirectory">The directory in which this node persists state across restarts.</param>
+/// <param name="Logger">The daemon's logger.</param>
 internal sealed record NodeHere(RingHost Host, DaemonIdentity Identity, QuorumHistory Verdicts, ProtoQuorum Sentences, DaemonCounters Counters, string StateDirectory, ILogger Logger)
 {
-    /// <summary>This node.</summary>
+    /// <summary>The id of the local node.</summary>
     public NodeId Id => Identity.Self.Id;
 
-    /// <summary>What is in force.</summary>
+    /// <summary>The active cluster configuration.</summary>
     public CurrentConfiguration Current => Identity.Configuration;
 }

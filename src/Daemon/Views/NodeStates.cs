@@ -3,10 +3,10 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Each node's state as status shows it, and since when. Ring thread only.</summary>
+/// <summary>Tracks the state that the status output shows for each node, and when that state began. Use only on the ring thread.</summary>
 internal sealed class NodeStates(NodeId self)
 {
-    /// <summary>Two machines that act as one node take turns; so long after the last turn it is told.</summary>
+    /// <summary>How long a duplicate node id is reported after it was last detected. Two hosts with the same id are detected when they alternate.</summary>
     private static readonly TimeSpan TwinsTold = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<NodeId, PeerState> _peers = [];
@@ -15,14 +15,14 @@ internal sealed class NodeStates(NodeId self)
     private readonly Dictionary<NodeId, Instant> _twins = [];
     private HashSet<NodeId> _members = [];
 
-    /// <summary>A regular view is in force.</summary>
+    /// <summary>Updates the node states after a regular view has been installed.</summary>
     public void ViewInstalled(View view, Instant now)
     {
         _members = [.. view.Members.Select(m => m.Node)];
         foreach (var node in _states.Keys.Union(_members).ToList()) Refresh(node, now);
     }
 
-    /// <summary>The links know something new about a peer.</summary>
+    /// <summary>Updates a peer's state after the link layer has reported a change.</summary>
     public void PeerChanged(NodeId node, PeerState state, PeerReason reason, Instant now)
     {
         if (reason == PeerReason.Returned) _twins[node] = now;
@@ -36,14 +36,14 @@ internal sealed class NodeStates(NodeId self)
         Refresh(node, now);
     }
 
-    /// <summary>A node is refused, because the two would not understand each other.</summary>
+    /// <summary>Records that a node was rejected because it is incompatible with this node.</summary>
     public void Refused(NodeId node) => _absences[node] = "configuration";
 
-    /// <summary>Why nothing is heard of a node, or only at times, in the words of the API; empty where that is not known.</summary>
+    /// <summary>Returns the API code that explains why a node is unreachable or only intermittently reachable, or an empty string if the reason is unknown.</summary>
     public string AbsenceOf(NodeId node, Instant now) => _twins.TryGetValue(node, out var turn) && now - turn < TwinsTold ? "twins"
         : this[node].Standing == NodeStanding.Unreachable ? _absences.GetValueOrDefault(node, "") : "";
 
-    /// <summary>State of a node and since when.</summary>
+    /// <summary>The state of a node and the time at which it entered that state.</summary>
     public (NodeStanding Standing, Instant Since) this[NodeId node] => _states.GetValueOrDefault(node);
 
     private void Refresh(NodeId node, Instant now)
@@ -60,15 +60,15 @@ internal sealed class NodeStates(NodeId self)
     }
 }
 
-/// <summary>What a node is to this daemon.</summary>
+/// <summary>The membership state of a node from this daemon's point of view.</summary>
 internal enum NodeStanding
 {
-    /// <summary>Nothing is heard of it.</summary>
+    /// <summary>Nothing is received from the node.</summary>
     Unreachable,
 
-    /// <summary>Heard, but not in the view: joining, kept out, or not heard by all members.</summary>
+    /// <summary>The node is reachable but not in the view, because it is joining, is being excluded or cannot be heard by all members.</summary>
     HeldOut,
 
-    /// <summary>In the regular view in force.</summary>
+    /// <summary>The node is a member of the current regular view.</summary>
     Member,
 }

@@ -6,13 +6,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Verdicts about quorum as the API shows them: nodes by their names.</summary>
-/// <param name="configuration">Knows the names.</param>
-/// <param name="protoViews">Shows the views.</param>
-/// <param name="witness">What is known about the session with the witness; null: only what the configuration says.</param>
+/// <summary>Converts quorum states to protobuf messages and operator texts, with node names instead of ids.</summary>
+/// <param name="configuration">The active configuration, which provides the node names.</param>
+/// <param name="protoViews">Converts views to protobuf messages.</param>
+/// <param name="witness">Returns the state of the witness connection. If null, only the configured witness settings are shown.</param>
 internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews protoViews, Func<Proto.WitnessState?>? witness = null)
 {
-    /// <summary>One verdict.</summary>
+    /// <summary>Converts one quorum state to its protobuf message.</summary>
     public Proto.Quorum Of(Verdict verdict)
     {
         var state = verdict.State;
@@ -42,10 +42,10 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
 
     private static void AddTimes(Proto.Quorum quorum, QuorumLease lease, long origin)
     {
-        var now = Stopwatch.GetTimestamp(); // CLOCK_MONOTONIC, as MonotonicClock has checked
+        var now = Stopwatch.GetTimestamp(); // MonotonicClock has verified that this is CLOCK_MONOTONIC.
         var until = origin + lease.QuorateUntil.Nanoseconds;
 
-        // Without the votes of the witness there would be no quorum: then its grant to this node ends it too.
+        // If quorum depends on the witness's votes, it also ends when the witness's grant to this node expires.
         if (quorum.Witness is { Granted: true, LeaseMs: > 0 } witness && quorum.Votes - witness.Votes < quorum.VotesNeeded)
             until = Math.Min(until, now + (witness.LeaseMs * NanosecondsPerMillisecond));
         quorum.QuorateUntilNs = until;
@@ -56,55 +56,55 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
 
     private const long NanosecondsPerMillisecond = 1_000_000;
 
-    /// <summary>The reason with names instead of numbers, and the command where only an operator may know better.</summary>
+    /// <summary>Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.</summary>
     public string Reason(QuorumState state)
     {
         var reason = WithNames(state.Reason);
         return state.IsQuorate || !state.Flags.Any(static flag => flag is "no-record" or "waiting-for-all") ? reason
-            : $"{reason}. Start the missing nodes; only when they are certainly down: mbr quorum cancel-wait-for-all";
+            : $"{reason}. Start the missing nodes. Only if you are certain that they are down, run: mbr quorum cancel-wait-for-all";
     }
 
-    /// <summary>A sentence of the core with names instead of numbers. It may hold words of programs on any machine.</summary>
+    /// <summary>Replaces node ids with names in a message from a protocol core. Also reduces it to one bounded line, because it may quote program output from any node.</summary>
     public string WithNames(string sentence) => OneLine.Of(QuorumSentence.WithNames(sentence, configuration.NameOf), SentenceMax);
 
-    /// <summary>Characters at most: a reason names each node, with what was said there.</summary>
+    /// <summary>The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.</summary>
     private const int SentenceMax = 8000;
 
-    /// <summary>This node has a session with the witness.</summary>
+    /// <summary>True if this node is connected to the witness.</summary>
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
-    /// <summary>Why the witness would not help this node when others fail; empty where it would, or where there is none.</summary>
+    /// <summary>Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if no witness is configured.</summary>
     public string WitnessTrouble(QuorumState state)
     {
         if (configuration.Value.Quorum.Witness is not { } settings || Witness(settings, state) is not { } shown || shown is { Connected: true, Granted: true }) return "";
-        var what = shown.Connected ? "gives this side no votes" : "does not answer this node";
+        var what = shown.Connected ? "grants no votes to this partition" : "does not respond to this node";
         var why = shown.Reason.Length > 0 ? $" ({shown.Reason.TrimEnd('.')})" : "";
-        return $"the witness {shown.Address} {what}{why}{(state.IsQuorate ? "; the next failure may stop this side" : "")}";
+        return $"the witness {shown.Address} {what}{why}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
 
-    /// <summary>Who is too old to have a part in the cluster, or for whom the rules of newer versions wait; empty where the newest are in force, or nothing is known yet.</summary>
+    /// <summary>Describes the nodes that are too old to participate, or that keep the cluster on an older protocol version. Returns an empty string if the newest version is active or nothing is known yet.</summary>
     public string UpgradeWaits(QuorumState state)
     {
         if (state.Outdated.Count > 0)
         {
-            var (run, have, them) = state.Outdated.Count == 1 ? ("runs", "has", "it") : ("run", "have", "them");
-            return WithNames($"{QuorumSentence.Nodes([.. state.Outdated])} {run} an older version than the others and {have} no part in the cluster: upgrade {them}");
+            var (run, have, them) = state.Outdated.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
+            return WithNames($"{QuorumSentence.Nodes([.. state.Outdated])} {run} an older version than the other nodes and {have} excluded from the cluster's decisions: upgrade {them}");
         }
 
         if (state.RulesAwait.Count == 0) return OldWitness(state);
-        var older = state.RulesAwait.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // who waits is in a view
+        var older = state.RulesAwait.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // The view is not null while nodes are awaited.
         var away = state.RulesAwait.Except(older).ToList();
         string[] parts =
         [
             .. older.Count > 0 ? [$"{QuorumSentence.Nodes(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}"] : Array.Empty<string>(),
-            .. away.Count > 0 ? [$"{QuorumSentence.Nodes(away)} {(away.Count == 1 ? "has" : "have")} to be here once"] : Array.Empty<string>(),
+            .. away.Count > 0 ? [$"{QuorumSentence.Nodes(away)} {(away.Count == 1 ? "has" : "have")} to join the cluster once"] : Array.Empty<string>(),
         ];
-        return WithNames($"the cluster goes by the rules of older versions until every node knows the newer ones; {string.Join(", and ", parts)}");
+        return WithNames($"the cluster uses an older protocol version until every node supports the newer one; {string.Join(", and ", parts)}");
     }
 
     private string OldWitness(QuorumState state) =>
         configuration.Value.Quorum.Witness is { } settings && Witness(settings, state) is { Outdated: true } shown
-            ? $"the witness {shown.Address} runs an older version: upgrade it; until then exclusive resources wait for every node that is missing while its votes are needed"
+            ? $"the witness {shown.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, exclusive resources wait for every missing node"
             : "";
 
     private static string Mode(QuorumMode mode) => mode switch

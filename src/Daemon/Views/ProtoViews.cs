@@ -5,13 +5,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Views as the API shows them.</summary>
+/// <summary>Converts membership views to their protobuf messages.</summary>
 internal sealed class ProtoViews(CurrentConfiguration configuration)
 {
-    /// <summary>16 hex digits.</summary>
+    /// <summary>Formats an incarnation id as 16 hexadecimal digits.</summary>
     public static string Boot(ulong boot) => boot.ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>One view.</summary>
+    /// <summary>Converts an installed view to its protobuf message.</summary>
     public Proto.View Of(InstalledView installed)
     {
         var view = installed.View;

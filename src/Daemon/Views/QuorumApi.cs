@@ -9,19 +9,19 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>QuorumService of proto/membership/v1/quorum.proto: the verdict in force and every later one.</summary>
-/// <remarks>Streams end with UNAVAILABLE when the daemon stops: the server sees to it.</remarks>
+/// <summary>Implements QuorumService (proto/membership/v1/quorum.proto), which returns the current quorum state and streams its changes.</summary>
+/// <remarks>The server ends all streams with UNAVAILABLE when the daemon stops.</remarks>
 internal sealed class QuorumApi(RingHost host, QuorumHistory verdicts, ProtoQuorum protoQuorum, ulong boot) : Proto.QuorumService.QuorumServiceBase, IAbility
 {
     void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    /// <summary>Watches open at a time.</summary>
+    /// <summary>The maximum number of concurrent quorum watches.</summary>
     public const int WatchesMax = 1024;
 
     private readonly StreamGate _watches = new(WatchesMax, "quorum is watched by");
     private readonly string _boot = ProtoViews.Boot(boot);
 
-    /// <summary>Watches under way.</summary>
+    /// <summary>The number of open quorum watches.</summary>
     public int WatchCount => _watches.Count;
 
     public override async Task<Proto.GetQuorumResponse> GetQuorum(Proto.GetQuorumRequest request, ServerCallContext context) =>
@@ -30,12 +30,12 @@ internal sealed class QuorumApi(RingHost host, QuorumHistory verdicts, ProtoQuor
     public override async Task WatchQuorum(Proto.WatchQuorumRequest request, IServerStreamWriter<Proto.WatchQuorumResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.Enter();
-        var after = Revisions.Resume(request.AfterRevision, request.Boot, _boot, verdicts, "verdicts");
-        await foreach (var verdict in Revisions.WatchAsync(after, verdicts, "verdicts", context.CancellationToken))
+        var after = Revisions.Resume(request.AfterRevision, request.Boot, _boot, verdicts, "quorum states");
+        await foreach (var verdict in Revisions.WatchAsync(after, verdicts, "quorum states", context.CancellationToken))
             await responseStream.WriteAsync(new Proto.WatchQuorumResponse { Quorum = verdict is null ? null : protoQuorum.Of(verdict), Boot = _boot }, context.CancellationToken);
     }
 
-    // Before the first view the core has a verdict already, which no change has announced.
+    // Before the first view the history is empty, so the initial quorum state is read directly from the core.
     private async Task<Verdict> CurrentAsync(CancellationToken cancellationToken)
     {
         if (verdicts.Current is { } current) return current;
@@ -44,15 +44,15 @@ internal sealed class QuorumApi(RingHost host, QuorumHistory verdicts, ProtoQuor
     }
 }
 
-/// <summary>Where a watch by revision begins, and what it is told when that place is not there.</summary>
+/// <summary>Implements watches that resume by revision, including the errors for revisions that are unavailable.</summary>
 internal static class Revisions
 {
-    /// <summary>The revision after which a watch begins: that asked for, or the one before the newest.</summary>
-    /// <param name="after">As asked for; 0: begin with the newest.</param>
-    /// <param name="boot">Of the daemon that counted <paramref name="after"/>; empty: not compared.</param>
-    /// <param name="ownBoot">Of this daemon.</param>
-    /// <param name="history">What is watched.</param>
-    /// <param name="what">Its plural, for messages.</param>
+    /// <summary>Returns the revision after which a watch starts. This is the requested revision or, for a new watch or after a daemon restart, the one before the newest.</summary>
+    /// <param name="after">The requested revision, or 0 to start with the newest entry.</param>
+    /// <param name="boot">The incarnation id of the daemon that issued <paramref name="after"/>. An empty string skips the check.</param>
+    /// <param name="ownBoot">The incarnation id of this daemon.</param>
+    /// <param name="history">The history to watch.</param>
+    /// <param name="what">The plural name of the entries, for error messages.</param>
     public static ulong Resume<T>(ulong after, string boot, string ownBoot, History<T> history, string what)
         where T : class, IRevisioned
     {
@@ -61,13 +61,13 @@ internal static class Revisions
         {
             throw ApiErrors.OutOfRange(
                 "REVISION_AHEAD",
-                $"revision {after} has not been reached, the last is {history.LastRevision}: revisions begin anew when the daemon restarts. Watch again with after_revision 0.",
+                $"revision {after} is ahead of the last revision, {history.LastRevision}. Revisions reset when the daemon restarts. Restart the watch with after_revision 0.",
                 ("last_revision", Text(history.LastRevision)));
         }
         return after + 1 < history.OldestRevision ? throw Gone(after, history, what) : after;
     }
 
-    /// <summary>Every entry after a revision as it comes. Null at once when there is none to tell yet: the client knows that it watches.</summary>
+    /// <summary>Streams all entries after a revision as they are added. If none exists yet, first yields null, so that the client knows that the watch is established.</summary>
     public static async IAsyncEnumerable<T?> WatchAsync<T>(ulong after, History<T> history, string what, [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IRevisioned
     {
@@ -79,11 +79,11 @@ internal static class Revisions
         }
     }
 
-    // What follows a revision is no longer kept.
+    // Creates the error for a watch whose next entries are no longer retained.
     private static RpcException Gone<T>(ulong after, History<T> history, string what)
         where T : class, IRevisioned => ApiErrors.OutOfRange(
             "REVISION_GONE",
-            $"{what} after revision {after} are no longer kept; the oldest kept has revision {history.OldestRevision}. Watch again with after_revision {history.OldestRevision - 1}, or with 0 for the current one.",
+            $"{what} after revision {after} are no longer available. The oldest available revision is {history.OldestRevision}. Restart the watch with after_revision {history.OldestRevision - 1}, or with 0 to start from the current one.",
             ("oldest_revision", Text(history.OldestRevision)));
 
     private static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);

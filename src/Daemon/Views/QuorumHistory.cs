@@ -3,24 +3,24 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>A verdict about quorum with the view it is about.</summary>
-/// <param name="State">The verdict.</param>
-/// <param name="View">Its view as this daemon installed it; null before the first.</param>
-/// <param name="Revision">Counts the verdicts of this daemon from 1.</param>
-/// <param name="Time">CLOCK_MONOTONIC, nanoseconds.</param>
+/// <summary>An entry of the quorum history: a quorum state together with the view to which it applies.</summary>
+/// <param name="State">The quorum state.</param>
+/// <param name="View">The view as this daemon installed it, or null before the first view.</param>
+/// <param name="Revision">The entry's number in this daemon's quorum history, starting at 1.</param>
+/// <param name="Time">The time of the change, in CLOCK_MONOTONIC nanoseconds.</param>
 internal sealed record Verdict(QuorumState State, InstalledView? View, ulong Revision, long Time) : IRevisioned
 {
-    /// <summary>What CLOCK_MONOTONIC showed, in nanoseconds, when the clock of the verdict's times was zero.</summary>
+    /// <summary>The CLOCK_MONOTONIC time, in nanoseconds, at which the ring clock was zero. Add it to the quorum state's times to get absolute times.</summary>
     public long Origin { get; init; }
 }
 
-/// <summary>The last verdicts, by revision. Written by the ring thread, read by anybody.</summary>
+/// <summary>The most recent quorum states, indexed by revision. Written by the ring thread and readable on any thread.</summary>
 internal sealed class QuorumHistory(ViewHistory views) : History<Verdict>
 {
-    /// <summary>Adds a verdict; its view has been added to the views. Ring thread only.</summary>
-    /// <param name="state">The verdict.</param>
-    /// <param name="time">CLOCK_MONOTONIC, nanoseconds.</param>
-    /// <param name="origin">See <see cref="Verdict.Origin"/>.</param>
+    /// <summary>Appends a quorum state. Its view must already be in the view history. Call only on the ring thread.</summary>
+    /// <param name="state">The new quorum state.</param>
+    /// <param name="time">The time of the change, in CLOCK_MONOTONIC nanoseconds.</param>
+    /// <param name="origin">The CLOCK_MONOTONIC time at which the ring clock was zero. See <see cref="Verdict.Origin"/>.</param>
     public void Add(QuorumState state, long time, long origin)
     {
         var view = views.LastRegular;

@@ -9,11 +9,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Turns what the ring reports into log lines on a task of its own, so that the ring thread never waits for a terminal or disk.</summary>
-/// <remarks>Whoever floods this daemon cannot flood its log: repeats are folded, and lines that peers or strangers can provoke are limited (<see cref="LineFolding"/>).</remarks>
+/// <summary>Logs ring events on a separate task, so that the ring thread never blocks on a terminal or disk.</summary>
+/// <remarks>A packet flood cannot flood the log: repeated lines are collapsed, and lines that peers or unknown senders can trigger are rate-limited (<see cref="LineFolding"/>).</remarks>
 internal sealed class RingLog(ILogger logger, string self, CurrentConfiguration configuration, TimeProvider time)
 {
-    /// <summary>Events waiting to be written; more are counted and left out.</summary>
+    /// <summary>The maximum number of events queued for logging. Further events are dropped and counted.</summary>
     public const int QueueMax = 4096;
 
     private static readonly TimeSpan FlushPace = TimeSpan.FromSeconds(1);
@@ -23,22 +23,22 @@ internal sealed class RingLog(ILogger logger, string self, CurrentConfiguration 
     {
         SingleReader = true,
         AllowSynchronousContinuations = false,
-        FullMode = BoundedChannelFullMode.Wait,   // TryWrite refuses: the event is counted as left out
+        FullMode = BoundedChannelFullMode.Wait,   // Makes TryWrite fail when the queue is full, so that the drop is counted.
     });
     private readonly Dictionary<(NodeId, LinkId), (NodeFact Fact, NodeTable Nodes, long Since)> _oneWay = [];
     private long _lost;
     private bool? _isQuorate;
 
-    /// <summary>Takes an event, with the nodes by whose positions it speaks. Ring thread, never waits.</summary>
+    /// <summary>Queues an event together with the node table to which its positions refer. Called on the ring thread and never blocks.</summary>
     public void Add(RingEvent happened)
     {
         if (!_events.Writer.TryWrite((happened, configuration.Value.Table))) Interlocked.Increment(ref _lost);
     }
 
-    /// <summary>No event follows; <see cref="RunAsync"/> ends after the last.</summary>
+    /// <summary>Signals that no more events will be added. <see cref="RunAsync"/> completes after logging the queued ones.</summary>
     public void Complete() => _events.Writer.TryComplete();
 
-    /// <summary>Writes until <see cref="Complete"/>.</summary>
+    /// <summary>Logs queued events until <see cref="Complete"/> is called.</summary>
     public async Task RunAsync()
     {
         using var pace = new PeriodicTimer(FlushPace, time);
@@ -81,13 +81,13 @@ internal sealed class RingLog(ILogger logger, string self, CurrentConfiguration 
 
     private void Write(QuorumState state)
     {
-        if (state.IsQuorate == _isQuorate) return;   // another view or reason is in the view's line and in status
+        if (state.IsQuorate == _isQuorate) return;   // Other changes appear in the view's log line and in the status output.
         _isQuorate = state.IsQuorate;
         if (state.IsQuorate) Log.Quorate(logger, self, state.Reason);
         else Log.NotQuorate(logger, self, state.Reason);
     }
 
-    // Every handshake passes through one-way for a moment: only a link that stays so for a second is worth a line.
+    // Every handshake makes a link one-way for a moment, so a one-way link is logged only if it stays that way for a second.
     private void WriteSettled()
     {
         foreach (var (link, (fact, nodes, since)) in _oneWay.ToArray())

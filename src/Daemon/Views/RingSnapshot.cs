@@ -7,8 +7,8 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>What status needs of the ring, copied on the ring thread in one go.</summary>
-/// <param name="Configuration">With which it was taken: sets and lists by position are of its nodes.</param>
+/// <summary>The ring state that the status output needs, copied on the ring thread in one step.</summary>
+/// <param name="Configuration">The configuration that was active at the time. Node sets and per-node lists are indexed by positions in its node table.</param>
 internal sealed record RingSnapshot(
     ClusterConfiguration Configuration,
     Instant Now,
@@ -24,17 +24,17 @@ internal sealed record RingSnapshot(
     IReadOnlyDictionary<string, long> Counters,
     IReadOnlyDictionary<string, long> Dropped)
 {
-    /// <summary>Nodes with a silent connection that has not broken: a machine that is there.</summary>
+    /// <summary>The nodes with an intact tripwire (an idle TCP connection), which shows that their host is still up.</summary>
     public NodeSet Wired { get; init; }
 
-    /// <summary>Since the ring thread was last not scheduled for a while; null: it always was.</summary>
+    /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? SinceStall { get; init; }
 
-    /// <summary>Copies it. Ring thread only.</summary>
-    /// <param name="ring">What the ring thread has.</param>
-    /// <param name="states">The standing of each node.</param>
-    /// <param name="metrics">Knows in how many groups each node has members.</param>
-    /// <param name="configuration">In force on the ring thread.</param>
+    /// <summary>Copies the current ring state. Call only on the ring thread.</summary>
+    /// <param name="ring">The ring thread's state.</param>
+    /// <param name="states">The membership state of each node.</param>
+    /// <param name="metrics">Provides the number of groups in which each node has members.</param>
+    /// <param name="configuration">The configuration that is active on the ring thread.</param>
     public static RingSnapshot Take(RingView ring, NodeStates states, RingMetrics metrics, ClusterConfiguration configuration) => new(
         configuration,
         ring.Now,
@@ -54,7 +54,7 @@ internal sealed record RingSnapshot(
         SinceStall = metrics.SinceStall(ring.Now),
     };
 
-    // The names are documented in docs/operating/status.md and are not changed.
+    // These counter names are documented in docs/operating/status.md and must not change.
     private static Dictionary<string, long> Count(RingView ring)
     {
         var totem = ring.Node.Counters;

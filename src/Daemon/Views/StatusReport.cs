@@ -5,32 +5,32 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Who this daemon is.</summary>
-/// <param name="Configuration">What it works with now.</param>
-/// <param name="Self">Its node, as it was configured at the start: name and id stay.</param>
-/// <param name="Boot">This run of it.</param>
-/// <param name="AllowFaultInjection">It was started so.</param>
+/// <summary>The identity and configuration of this daemon.</summary>
+/// <param name="Configuration">The active cluster configuration.</param>
+/// <param name="Self">The local node as configured at startup. Its name and id do not change while the daemon runs.</param>
+/// <param name="Boot">The incarnation id, which identifies this run of the daemon.</param>
+/// <param name="AllowFaultInjection">True if the daemon was started with --allow-fault-injection.</param>
 internal sealed record DaemonIdentity(CurrentConfiguration Configuration, NodeConfiguration Self, BootId Boot, bool AllowFaultInjection);
 
-/// <summary>How things are.</summary>
-/// <param name="Ring">What the ring thread last told; null while it never has.</param>
-/// <param name="IsFresh">False: the ring thread did not answer in time.</param>
-/// <param name="Problems">What is wrong, the gravest first.</param>
-/// <param name="NextFailure">One sentence: what the next failure would take away; empty while nothing is known.</param>
+/// <summary>The data from which a status response is built.</summary>
+/// <param name="Ring">The most recent snapshot from the ring thread, or null if that thread has never responded.</param>
+/// <param name="IsFresh">False if the ring thread did not respond in time.</param>
+/// <param name="Problems">The current problems, most severe first.</param>
+/// <param name="NextFailure">One sentence that describes the impact of the next failure. Empty if that is not known yet.</param>
 internal sealed record StatusLook(RingSnapshot? Ring, bool IsFresh, IReadOnlyList<Proto.Problem> Problems, string NextFailure);
 
-/// <summary>Turns a snapshot of the ring into the answer of GetStatus. Pure.</summary>
+/// <summary>Builds the GetStatus response from a snapshot of the ring. Has no side effects.</summary>
 internal sealed class StatusReport(DaemonIdentity identity, ProtoViews protoViews, ProtoQuorum protoQuorum)
 {
     private const string Stalled = "stalled";
 
-    /// <summary>The whole answer.</summary>
-    /// <param name="snapshot">Null while the ring thread has never answered.</param>
-    /// <param name="isFresh">False: the ring thread did not answer in time, this is the last known.</param>
-    /// <param name="verdict">Quorum and the view it is about; null before the first: then what the snapshot says.</param>
-    /// <param name="problems">All that is wrong.</param>
-    /// <param name="now">The present on the ring's clock.</param>
-    /// <param name="absolute">The same on the machine's clock, nanoseconds.</param>
+    /// <summary>Builds the complete status response.</summary>
+    /// <param name="snapshot">The ring snapshot, or null if the ring thread has never responded.</param>
+    /// <param name="isFresh">False if the ring thread did not respond in time, so that the snapshot is the last known one.</param>
+    /// <param name="verdict">The latest quorum state with its view. If there is none yet, the snapshot's quorum state is used.</param>
+    /// <param name="problems">All current problems.</param>
+    /// <param name="now">The current time on the ring clock.</param>
+    /// <param name="absolute">The current time in CLOCK_MONOTONIC nanoseconds.</param>
     public Proto.GetStatusResponse Of(RingSnapshot? snapshot, bool isFresh, Verdict? verdict, IReadOnlyList<Proto.Problem> problems, Instant now, long absolute)
     {
         var view = verdict?.View;
@@ -48,7 +48,7 @@ internal sealed class StatusReport(DaemonIdentity identity, ProtoViews protoView
             Votes = quorum?.Votes ?? 0,
             VotesNeeded = quorum?.Needed ?? 0,
             VotesExpected = quorum?.Expected ?? 0,
-            QuorumReason = quorum is null ? "the ring thread has not answered yet" : protoQuorum.Reason(quorum),
+            QuorumReason = quorum is null ? "the ring thread has not responded yet" : protoQuorum.Reason(quorum),
             RingState = snapshot is null || !isFresh ? Stalled : snapshot.State.ToString().ToLowerInvariant(),
             FaultInjection = identity.AllowFaultInjection,
             UptimeMs = now.Nanoseconds / 1_000_000,

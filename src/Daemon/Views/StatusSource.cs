@@ -2,19 +2,19 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Asks the ring thread for a snapshot, but never waits long for it.</summary>
-/// <remarks>Questions that come while one is under way share its answer, so that a stalled ring thread does not collect them.</remarks>
+/// <summary>Requests snapshots from the ring thread, and falls back to the last snapshot after a short timeout.</summary>
+/// <remarks>Concurrent callers share one pending query, so that queries do not pile up while the ring thread is stalled.</remarks>
 internal sealed class StatusSource<T>(Func<CancellationToken, Task<T>> ask, TimeProvider time)
     where T : class
 {
-    /// <summary>After this time the last snapshot is the answer.</summary>
+    /// <summary>How long to wait for the ring thread before returning the last snapshot instead.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
     private Task<T>? _underWay;
     private T? _last;
 
-    /// <summary>The snapshot (null when there never was one) and whether the ring thread gave it just now.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Returns a snapshot (null if none was ever taken) and whether the ring thread has just produced it.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<(T? Snapshot, bool IsFresh)> GetAsync(CancellationToken cancellationToken)
     {
         var question = Volatile.Read(ref _underWay);

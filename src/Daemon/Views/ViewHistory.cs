@@ -3,22 +3,22 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>A view as this daemon installed it.</summary>
-/// <param name="View">The view.</param>
-/// <param name="Revision">Counts the views of this daemon from 1.</param>
-/// <param name="Position">Its place in the <see cref="DeliveryLog"/>.</param>
-/// <param name="Time">CLOCK_MONOTONIC, nanoseconds.</param>
+/// <summary>A membership view together with when and where this daemon installed it.</summary>
+/// <param name="View">The membership view.</param>
+/// <param name="Revision">The view's number in this daemon's view history, starting at 1.</param>
+/// <param name="Position">The view's position in the <see cref="DeliveryLog"/>.</param>
+/// <param name="Time">The time of installation, in CLOCK_MONOTONIC nanoseconds.</param>
 internal sealed record InstalledView(View View, ulong Revision, long Position, long Time) : IRevisioned;
 
-/// <summary>The last views, by revision. Written by the ring thread, read by anybody.</summary>
+/// <summary>The most recent views, indexed by revision. Written by the ring thread and readable on any thread.</summary>
 internal sealed class ViewHistory : History<InstalledView>
 {
     private InstalledView? _lastRegular;
 
-    /// <summary>The regular view in force, or null before the first.</summary>
+    /// <summary>The current regular (non-transitional) view, or null before the first one.</summary>
     public InstalledView? LastRegular => Volatile.Read(ref _lastRegular);
 
-    /// <summary>Adds a view. Ring thread only.</summary>
+    /// <summary>Appends an installed view. Call only on the ring thread.</summary>
     public InstalledView Add(View view, long position, long time)
     {
         var installed = new InstalledView(view, NextRevision, position, time);
@@ -27,7 +27,7 @@ internal sealed class ViewHistory : History<InstalledView>
         return installed;
     }
 
-    /// <summary>The newest view at or before a position of the delivery log.</summary>
+    /// <summary>Returns the newest view at or before a position in the delivery log, or null if none is retained.</summary>
     public InstalledView? At(long position)
     {
         for (var revision = LastRevision; revision > 0 && revision >= OldestRevision; revision--)

@@ -7,15 +7,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Streams.Lanes;
 
-/// <summary>The socket next to the daemon's where a session's client takes the lane that it was offered. Whoever has no ticket gets nothing, and is gone after a second.</summary>
+/// <summary>Listens on the local fast-path socket, next to the daemon's API socket, where a client redeems the ticket that its session received. A connection without a valid ticket is closed within one second.</summary>
 internal sealed class LaneDoor : ILanes, IAsyncDisposable
 {
-    /// <summary>Behind the name of the daemon's socket.</summary>
+    /// <summary>The suffix that is appended to the path of the daemon's API socket to form the fast-path socket's path.</summary>
     public const string Suffix = ".lane";
 
     private const int TicketBytes = 16;
 
-    /// <summary>Connections that have not shown their ticket yet; beyond it the next ones wait to be accepted.</summary>
+    /// <summary>The maximum number of connections that have not presented a ticket yet. Further connections wait in the listen backlog.</summary>
     private const int StrangersMax = 64;
 
     private static readonly TimeSpan TicketMax = TimeSpan.FromSeconds(1);
@@ -32,19 +32,19 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
     private readonly int _requestBytesMax;
     private readonly Task _accepting;
 
-    /// <param name="path">Where nobody listens.</param>
-    /// <param name="mode">Who may connect.</param>
-    /// <param name="sockets">Tell when clients can be read from.</param>
-    /// <param name="requestBytesMax">The longest request.</param>
-    /// <exception cref="SocketException">Nobody can listen there.</exception>
+    /// <param name="path">The socket path to listen on. It must not be in use.</param>
+    /// <param name="mode">The file permissions of the socket, which determine who may connect.</param>
+    /// <param name="sockets">The ring thread's poll set, which reports when a client socket is readable.</param>
+    /// <param name="requestBytesMax">The maximum size of a request in bytes.</param>
+    /// <exception cref="SocketException">The socket cannot be bound to the path.</exception>
     public LaneDoor(string path, UnixFileMode mode, ClientSockets sockets, int requestBytesMax)
     {
         (_path, _sockets, _requestBytesMax, _closes) = (path, sockets, requestBytesMax, _closing.Token);
         _listener.Bind(new UnixDomainSocketEndPoint(path));
-        File.SetUnixFileMode(path, mode);   // nobody can connect before the next line
+        File.SetUnixFileMode(path, mode);   // No race: clients cannot connect until Listen is called.
         _listener.Listen();
         _accepting = AcceptAsync();
-        _accepting.StopOnFailure("accepting connections on the lane socket");
+        _accepting.StopOnFailure("accepting connections on the fast-path socket");
     }
 
     /// <inheritdoc/>
@@ -75,18 +75,18 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
                 await _strangers.WaitAsync(_closes);
                 try
                 {
-                    LetInAsync(await _listener.AcceptAsync(_closes)).LogOnFailure("admitting a client to its lane");
+                    LetInAsync(await _listener.AcceptAsync(_closes)).LogOnFailure("admitting a client to the fast-path socket");
                 }
                 catch (SocketException)
                 {
                     _strangers.Release();
-                    await Task.Delay(AcceptAgain, TimeProvider.System, _closes);   // too many files are open, say; sessions go on by their streams meanwhile
+                    await Task.Delay(AcceptAgain, TimeProvider.System, _closes);   // For example, too many open files. Sessions use their gRPC streams meanwhile.
                 }
             }
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
@@ -100,13 +100,13 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
             client.Await(newcomer);
             await newcomer.HasSpoken.WaitAsync(TicketMax, TimeProvider.System, _closes);
             var ticket = new byte[TicketBytes];
-            // A ticket is of use to the process that it was given to, and once.
+            // A ticket is valid only once, and only for the process to which it was issued.
             isTaken = client.Receive(ticket) == TicketBytes && _offers.TryRemove(new Guid(ticket), out var offered) && UnixPeer.Of(socket) == offered.Client
                 && client.Send(Welcome) == Welcome.Length && offered.Offer.Take(client);
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or TimeoutException)
         {
-            // Whoever it was has no lane.
+            // The client disconnected or timed out, or the daemon is stopping. It does not get the fast path.
         }
         finally
         {
@@ -115,7 +115,7 @@ internal sealed class LaneDoor : ILanes, IAsyncDisposable
         }
     }
 
-    // .NET's own waiting would be woken for each arrival as long as the connection lasts.
+    // Waits through the ring thread's poll set. After one .NET asynchronous read, the runtime would wake up for every arrival for the life of the connection.
     private sealed class Newcomer : IRingClient
     {
         private readonly TaskCompletionSource _hasSpoken = new(TaskCreationOptions.RunContinuationsAsynchronously);

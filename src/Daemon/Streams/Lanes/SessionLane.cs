@@ -6,26 +6,26 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Streams.Lanes;
 
-/// <summary>A session's requests and responses on a Unix socket of their own: four bytes of length each, then what the gRPC stream would carry.</summary>
+/// <summary>Carries a session's requests and responses over a dedicated Unix socket, the local fast path. Each message is a 4-byte length followed by the bytes that the gRPC stream would carry.</summary>
 /// <remarks>
-/// The ring thread reads what is small, and hands it to the session itself where that does little with it: a message is then with the ring without another thread. Everything else goes on on the pool. One task reads and one writes.
-/// The session's stream stays open beside it; who the client is, what it may do and why it ended are that stream's affair.
+/// The ring thread reads small requests itself and runs the session's handler inline if the request is cheap, so a message reaches the ring without a thread switch. All other requests continue on the thread pool. One task reads and one task writes.
+/// The session's gRPC stream stays open. It remains responsible for authentication, authorization and the final status.
 /// </remarks>
-/// <typeparam name="T">A request.</typeparam>
+/// <typeparam name="T">The type of a request.</typeparam>
 internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisposable where T : class
 {
     private const int LengthBytes = 4;
 
-    /// <summary>The ring thread reads and writes so much at a time, and nothing of what is longer.</summary>
+    /// <summary>The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.</summary>
     private const int SmallBytes = LaneOffer.SmallBytes;
 
-    /// <summary>A request of at most so many bytes may go on on the ring thread: all that is in it costs time there.</summary>
+    /// <summary>The largest request that may be handled inline on the ring thread, where processing time grows with the request's size.</summary>
     private const int LittleBytes = 4 * 1024;
 
-    /// <summary>Of the last request so much counts for the room that the next one gets.</summary>
+    /// <summary>The cap on how much the previous request's size can enlarge the buffer for the next request.</summary>
     private const int EarnedBytesMax = 64 * 1024;
 
-    /// <summary>So many requests of one client do in one turn.</summary>
+    /// <summary>The maximum number of one client's requests that are handled inline per ring loop iteration.</summary>
     private const int RequestsPerTurn = 16;
 
     private static readonly Task<bool> IsThere = Task.FromResult(true);
@@ -37,25 +37,25 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     private byte[] _bytes = [];
     private int _start;
     private int _end;
-    private int _length;     // of the last request
-    private int _turn;       // requests that may go on on the ring thread before its turn ends; 0: it does not call
+    private int _length;     // The length of the last request.
+    private int _turn;       // Requests that may still be handled inline in this iteration. 0 when not running inline.
     private bool _hasEnded;
     private CancellationToken _watched;
     private CancellationTokenRegistration _watching;
     private TaskCompletionSource<bool>? _waiting;
 
-    /// <param name="client">Read and written by nobody else.</param>
-    /// <param name="requestBytesMax">A longer request ends the session.</param>
-    /// <param name="requests">Reads them.</param>
+    /// <param name="client">The connection, which this instance uses exclusively.</param>
+    /// <param name="requestBytesMax">The maximum size of a request. A larger request ends the session.</param>
+    /// <param name="requests">Parses the requests and decides which of them may run on the ring thread.</param>
     public SessionLane(IClientConnection client, int requestBytesMax, LaneRequests<T> requests) => (_client, _requestBytesMax, _requests) = (client, requestBytesMax, requests);
 
-    /// <summary>The client has said that it asks for nothing more. False at the end: it is gone without a word.</summary>
+    /// <summary>True if the client explicitly completed its request stream. If it is still false after the stream has ended, the client disconnected abruptly.</summary>
     public bool IsComplete { get; private set; }
 
     /// <inheritdoc/>
-    public T Current { get; private set; } = null!;   // read after MoveNext has found one
+    public T Current { get; private set; } = null!;   // Read only after MoveNext has returned true.
 
-    /// <summary>The next request; it goes on on the ring thread where that is a send. The same token each time.</summary>
+    /// <summary>Advances to the next request. For a cheap request such as a small send, the caller may resume on the ring thread. Pass the same token on every call.</summary>
     public Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         if (TryTake()) return _turn > 0 && (--_turn == 0 || !IsLittle) ? OnPoolAsync() : IsThere;
@@ -64,7 +64,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         Volatile.Write(ref _waiting, waiting);
         if (cancellationToken != _watched) Watch(cancellationToken);
         else if (cancellationToken.IsCancellationRequested) GiveUp();
-        if (_length > SmallBytes) Read(isRingThread: false);   // the next one may be here by now
+        if (_length > SmallBytes) Read(isRingThread: false);   // After a large request, the next one has often arrived already.
         else _client.Await(this);
         return waiting.Task;
     }
@@ -76,8 +76,8 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         else Read(isRingThread: true);
     }
 
-    /// <summary>Writes a response that has its length before it.</summary>
-    /// <exception cref="RpcException">The client is gone.</exception>
+    /// <summary>Writes a response that already includes its length prefix.</summary>
+    /// <exception cref="RpcException">The client has disconnected.</exception>
     public Task WriteAsync(ReadOnlyMemory<byte> framed, CancellationToken cancellationToken)
     {
         try
@@ -95,7 +95,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     {
         _watching.Dispose();
         _client.Dispose();
-        GiveUp();   // the buffer is not given back: the ring thread may just be reading into it
+        GiveUp();   // Do not return the buffer to the pool: the ring thread may still be reading into it.
     }
 
     private static RpcException Gone() => new(Status.DefaultCancelled);
@@ -116,12 +116,12 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     {
         _watching.Dispose();
         _watched = token;
-        _watching = token.UnsafeRegister(static lane => ((SessionLane<T>)lane!).GiveUp(), this);   // given in the same line
+        _watching = token.UnsafeRegister(static lane => ((SessionLane<T>)lane!).GiveUp(), this);   // The state argument is this instance, so it is not null.
     }
 
     private void GiveUp() => Interlocked.Exchange(ref _waiting, null)?.TrySetCanceled(_watched);
 
-    // Until there is a request, nothing more comes for now, or the client has ended.
+    // Reads until a complete request is available, the socket has no more data or the client has closed the connection.
     private void Read(bool isRingThread)
     {
         try
@@ -131,7 +131,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
                 var count = Receive(isRingThread ? SmallBytes : Math.Max(SmallBytes, LengthOfNext));
                 if (count is null || (isRingThread && LengthOfNext > SmallBytes))
                 {
-                    // A large request may have arrived in full: the socket would not become readable for it again.
+                    // If a large request is already complete in the buffer, the socket will not become readable for it again.
                     if (count is not null && _end - _start >= LengthOfNext) OnReadable();
                     else _client.Await(this);
                     return;
@@ -155,7 +155,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
 
     private bool IsLittle => _length <= LittleBytes && _requests.IsForRingThread(Current);
 
-    // Enough for one turn of the ring thread.
+    // Moves the caller to the thread pool, because the ring thread has done enough for this client in this iteration.
     private static Task<bool> OnPoolAsync()
     {
         var later = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -163,7 +163,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         return later.Task;
     }
 
-    // What follows may take long, so it must not be on the ring thread.
+    // Completes the pending read off the ring thread, because its continuation may be slow.
     private void Answer(Action<TaskCompletionSource<bool>> answer, bool isRingThread)
     {
         if (Interlocked.Exchange(ref _waiting, null) is not { } waiting) return;
@@ -171,7 +171,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         else answer(waiting);
     }
 
-    // Bytes that belong to the next request, as far as that is known.
+    // The size of the next request including its length prefix, or just the size of the prefix while that is incomplete.
     private int LengthOfNext => _end - _start < LengthBytes ? LengthBytes : LengthBytes + BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(_start));
 
     private int? Receive(int atMost)
@@ -182,7 +182,7 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         return count;
     }
 
-    // Twice as much as has come at most, of this request or the last one: a length alone takes no memory, and a stream of large requests is not copied again and again.
+    // Grows the buffer to at most twice the bytes actually received for this request or the previous one. A length prefix alone therefore cannot force a large allocation, and a series of large requests is not copied repeatedly.
     private void MakeRoom()
     {
         if (_end < _bytes.Length) return;
@@ -197,11 +197,11 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     {
         if (_end - _start < LengthBytes) return false;
         var length = BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(_start));
-        if (length < 0 || length > _requestBytesMax) throw new RpcException(new Status(StatusCode.ResourceExhausted, $"A request has {(uint)length} bytes, and at most {_requestBytesMax} are taken."));
+        if (length < 0 || length > _requestBytesMax) throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The request has {(uint)length} bytes, which exceeds the limit of {_requestBytesMax}."));
         if (_end - _start - LengthBytes < length) return false;
         if (length == 0)
         {
-            _hasEnded = IsComplete = true;   // no request has no bytes
+            _hasEnded = IsComplete = true;   // A valid request is never empty, so a zero length marks the end of the stream.
             return false;
         }
         Current = Parse(new ReadOnlySequence<byte>(_bytes, _start + LengthBytes, length));
@@ -219,11 +219,11 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
         }
         catch (Exception unreadable) when (unreadable is InvalidDataException or InvalidProtocolBufferException)
         {
-            throw new RpcException(new Status(StatusCode.Internal, "A request of the stream could not be read."));
+            throw new RpcException(new Status(StatusCode.Internal, "A request on the stream could not be parsed."));
         }
     }
 
-    // A client that says nothing has no buffer.
+    // Returns the buffer to the pool, so that an idle client holds no memory.
     private void Empty()
     {
         var bytes = _bytes;
@@ -232,10 +232,10 @@ internal sealed class SessionLane<T> : IAsyncStreamReader<T>, IRingClient, IDisp
     }
 }
 
-/// <summary>What kind of requests come on a lane.</summary>
-/// <param name="Read">Makes one of its bytes; throws <see cref="InvalidDataException"/> or <see cref="InvalidProtocolBufferException"/>.</param>
-/// <param name="IsForRingThread">The session does little with it, and never waits.</param>
+/// <summary>Defines how requests on a local fast-path socket are parsed and where they are handled.</summary>
+/// <param name="Read">Parses one request. Throws <see cref="InvalidDataException"/> or <see cref="InvalidProtocolBufferException"/> for malformed bytes.</param>
+/// <param name="IsForRingThread">Returns true if handling the request is cheap and never blocks, so that it can run on the ring thread.</param>
 internal sealed record LaneRequests<T>(LaneRequestReader<T> Read, Func<T, bool> IsForRingThread);
 
-/// <summary>Makes a request of its bytes.</summary>
+/// <summary>Parses one fast-path request from its serialized bytes.</summary>
 internal delegate T LaneRequestReader<out T>(in ReadOnlySequence<byte> bytes);
