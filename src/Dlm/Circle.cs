@@ -1,22 +1,22 @@
 namespace Membership.Dlm;
 
-/// <summary>Pieces of work that wait for each other, so that none of them ever ends. <see cref="CircleSearch"/> finds them.</summary>
+/// <summary>A deadlock: a cycle of work units that wait for each other's locks. <see cref="CircleSearch"/> finds such cycles.</summary>
 /// <remarks>
-/// Whoever waits for a name waits for the end of all work that has it, or gets it first, in a mode that keeps out him or one who is before him. No waiting is for a lock that is only kept, for a lost node, whose locks end
-/// by themselves, or for one of many slots, where any holder may be the one who ends.
+/// A waiter depends on every work unit that holds the lock, or is ahead in its queue, in a mode that conflicts with the waiter or with an earlier waiter. Three kinds of wait create no dependency:
+/// for a cached lock that is not in use, for a lock of a failed node (it expires), and for one of several slots (any holder may release one).
 /// </remarks>
-/// <param name="Last">The waiting through which the work of the cause is in the circle.</param>
-/// <param name="Words">Who waits for whom.</param>
+/// <param name="Last">The waiting entry through which the triggering work unit is part of the cycle.</param>
+/// <param name="Words">A description of the cycle for the client.</param>
 internal sealed record Circle(LockEntry Last, string Words)
 {
-    /// <summary>A program is told of so many others; a longer circle helps nobody.</summary>
+    /// <summary>The maximum number of other clients listed in the description of a cycle.</summary>
     private const int ToldMax = 20;
 
-    /// <param name="way">The waiting through which the cause is in it, then who waits for whom.</param>
+    /// <param name="way">The waiting entries along the cycle, starting with that of the triggering work unit.</param>
     public static Circle Of(IReadOnlyList<LockEntry> way)
     {
-        var between = way.Skip(1).Take(ToldMax).Select(static wait => $" is with a program of node {wait.Owner.Id.Node.Value}, which waits for {wait.Queue.Name}");
+        var between = way.Skip(1).Take(ToldMax).Select(static wait => $" is held by a client on node {wait.Owner.Id.Node.Value}, which waits for {wait.Queue.Name}");
         var rest = way.Count - 1 > ToldMax ? (string[])[$" waits for {way.Count - 1 - ToldMax} more, the last of which"] : [];
-        return new Circle(way[0], way[0].Queue.Name + string.Join(", which", [.. between, .. rest, " is with this program"]));
+        return new Circle(way[0], way[0].Queue.Name + string.Join(", which", [.. between, .. rest, " is held by this client"]));
     }
 }

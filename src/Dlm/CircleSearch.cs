@@ -1,36 +1,36 @@
 namespace Membership.Dlm;
 
-/// <summary>Looks for a <see cref="Circle"/> through one piece of work, as often as one operation has to ask.</summary>
+/// <summary>Searches the wait-for graph for a <see cref="Circle"/> through one work unit, the target. Results are cached across the searches of one lock operation.</summary>
 /// <remarks>
-/// What was looked at without finding that work is not looked at again: nothing behind it leads there, and within an operation nobody but that work begins to wait. So all searches of an operation together cost no more than
-/// what waits, and each finds the same, by the same way, as one that starts from nothing.
+/// An entry that was visited without reaching the target is not visited again. This is sound because only the target starts new waits within an operation.
+/// All searches of one operation together are therefore linear in the number of waiters, and each finds the same cycle by the same path as an uncached search.
 /// </remarks>
 internal sealed class CircleSearch
 {
-    /// <summary>Of a piece of work with more locks it is not asked first whether anybody waits for them.</summary>
+    /// <summary>For a work unit with more locks than this, the quick check for "has no waiters" is skipped.</summary>
     private const int LonelyMax = 2 * LockOperation.TogetherMax;
 
-    private readonly Dictionary<LockEntry, LockEntry?> _waitedFor = [];     // all waiting that was reached, each with the one before it
-    private readonly HashSet<FurtherLocks> _opened = [];                    // pieces of work all of whose waiting was reached
-    private readonly Dictionary<FurtherLocks, List<LockEntry>> _waits = [];   // what each of them waited for, when it was first looked at
+    private readonly Dictionary<LockEntry, LockEntry?> _waitedFor = [];     // each waiting entry visited, with its predecessor on the path
+    private readonly HashSet<FurtherLocks> _opened = [];                    // work units whose waiting entries have all been visited
+    private readonly Dictionary<FurtherLocks, List<LockEntry>> _waits = [];   // each work unit's waiting entries at its first visit
     private readonly Queue<LockEntry> _open = new();
-    private readonly List<LockEntry> _reachedNow = [];                      // by the search that is under way
+    private readonly List<LockEntry> _reachedNow = [];                      // visited by the current search
     private readonly List<FurtherLocks> _openedNow = [];
-    private readonly HashSet<LockQueue> _lonely = [];                       // names where the work has a place that nobody waits for
-    private Dictionary<LockEntry, (int Compared, int All)> _passed = [];    // who waits, with the modes that he and all before him were compared with, and the modes that they want
+    private readonly HashSet<LockQueue> _lonely = [];                       // locks on which the target has an entry that nobody waits for
+    private Dictionary<LockEntry, (int Compared, int All)> _passed = [];    // per waiter: the modes already checked against it and those ahead of it, and the modes that they request
     private Dictionary<LockQueue, (int Compared, LockEntry? Except)> _held = [];
-    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Way, int From)> _leading = [];   // pieces of work that wait for this one, each with its way
+    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Way, int From)> _leading = [];   // work units known to wait for the target, each with its path
     private (LockOwner? Owner, ulong Work) _goal;
     private bool _isLonely;
     private bool _hasAskedAll;
 
-    /// <summary>As <see cref="LockTable.Rules"/>.</summary>
+    /// <summary>The cluster protocol version; see <see cref="LockTable.Rules"/>.</summary>
     public uint Rules { get; set; }
 
-    /// <summary>So often somebody's place at a name was looked at.</summary>
+    /// <summary>The number of lock entries visited so far, as a measure of cost.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>What is known is of another operation.</summary>
+    /// <summary>Clears the cached results, which are valid for one operation only.</summary>
     public void Forget()
     {
         if (_goal.Owner is null) return;
@@ -43,13 +43,13 @@ internal sealed class CircleSearch
         ForgetNames();
     }
 
-    /// <summary>The circle that this entry's work is in since it waits for this one, or others wait for it; null: there is none. Of several the one through its oldest waiting.</summary>
+    /// <summary>Returns the cycle that this entry created for its work unit, or null if there is none. Of several cycles, returns the one through the work unit's oldest waiting entry.</summary>
     public Circle? Of(LockEntry cause)
     {
         var isNew = _goal != (cause.Owner, cause.Work);
         if (isNew) Begin(cause);
-        if (IsLonely(cause, isNew) || HasNothing(cause)) return null;   // it has nothing that others wait for
-        _held.Remove(cause.Queue);   // the work may have got another lock of this name since
+        if (IsLonely(cause, isNew) || HasNothing(cause)) return null;   // the work unit has no lock that others wait for
+        _held.Remove(cause.Queue);   // the work unit may have acquired another lock with this name since the last search
         if (KnownWay(cause) is { } known) return Circle.Of(known);
         foreach (var wait in _hasAskedAll ? [cause] : WaitsOf(cause))
         {
@@ -63,7 +63,8 @@ internal sealed class CircleSearch
     }
 
     /// <summary>
-    /// All circles that this entry's work is in since others wait for it, by the number of its waiting: a copy of the table does not know what came first. Whoever reads them ends each before he asks for the next, by refusing its last waiting.
+    /// Returns all cycles through this entry's work unit after others started to wait for it. They are ordered by request number, because a table restored from a snapshot does not know the arrival order.
+    /// The caller must break each cycle, by refusing its victim, before it reads the next one.
     /// </summary>
     public IEnumerable<Circle> AllOf(LockEntry cause)
     {
@@ -75,28 +76,28 @@ internal sealed class CircleSearch
         }
     }
 
-    /// <summary>It is the first lock of its work, and so all that this has. But one that a view has swallowed is asked for again when its work may have others: by the first rules nobody looks at those.</summary>
+    /// <summary>Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after a view change may already have further locks; protocol version 0 ignores those.</summary>
     private bool HasNothing(LockEntry cause) => cause is { Held: null, FirstOfWork: 0 } && (Rules == 0 || cause.Owner.FurtherLocksOf(cause.Work) is null);
 
-    /// <summary>All that the work of an entry waits for, oldest first.</summary>
+    /// <summary>Returns the waiting entries of an entry's work unit, oldest first.</summary>
     private static IEnumerable<LockEntry> WaitsOf(LockEntry entry) => entry.Owner.LocksOf(entry.Work).Where(static one => one.Wanted is not null);
 
-    /// <summary>Whoever asks for many locks of somebody that waits for him finds that out once: his later questions only look at who has, or gets, each name first.</summary>
+    /// <summary>Returns a cycle built from a cached path, or null. When one operation requests many locks from a work unit that waits for the target, only the first request needs a full search. Later ones check just the holders and earlier waiters.</summary>
     private List<LockEntry>? KnownWay(LockEntry cause)
     {
         if (_leading.Count == 0 || cause is { Slots: > 1, Held: null }) return null;
-        var modes = LockModes.Set(cause.Wanted!.Value);   // it waits
+        var modes = LockModes.Set(cause.Wanted!.Value);   // the entry is waiting, so Wanted is set
         foreach (var other in cause.Queue.Before(cause))
         {
             Steps++;
-            if (!LockModes.GoesWithAll(other.Wanted!.Value, modes) && WayFrom(cause, other) is { } way) return way;   // it waits too
+            if (!LockModes.GoesWithAll(other.Wanted!.Value, modes) && WayFrom(cause, other) is { } way) return way;   // waiters have Wanted set
             modes |= LockModes.Set(other.Wanted.Value);
         }
 
         for (var holder = cause.Queue.Holders.First; holder is not null; holder = holder.Next)
         {
             Steps++;
-            if (holder != cause && !holder.Keeps && !LockModes.GoesWithAll(holder.Held!.Value, modes) && WayFrom(cause, holder) is { } way) return way;   // holders hold
+            if (holder != cause && !holder.Keeps && !LockModes.GoesWithAll(holder.Held!.Value, modes) && WayFrom(cause, holder) is { } way) return way;   // holders have Held set
         }
 
         return null;
@@ -105,10 +106,10 @@ internal sealed class CircleSearch
     private List<LockEntry>? WayFrom(LockEntry cause, LockEntry blocker) =>
         !blocker.Owner.IsLost && !blocker.Owner.HasEnded && _leading.TryGetValue((blocker.Owner, blocker.Work), out var known) ? [cause, .. known.Way.Skip(known.From)] : null;
 
-    /// <summary>The way from this waiting of the work back to it; null: there is none.</summary>
+    /// <summary>Searches breadth-first for a path from a waiting entry back to its own work unit. Returns null if there is none.</summary>
     private List<LockEntry>? Through(LockEntry first)
     {
-        // The first lock may belong to yet another piece of work, whose circles are others.
+        // A work unit's first lock may itself belong to another work unit. That is a different target, so the cache does not apply.
         if (_goal != (first.Owner, first.Work)) return new CircleSearch { Rules = Rules, _goal = (first.Owner, first.Work) }.Through(first);
         _reachedNow.Clear();
         _openedNow.Clear();
@@ -132,7 +133,7 @@ internal sealed class CircleSearch
         _isLonely = _hasAskedAll = false;
     }
 
-    /// <summary>Nobody waits for any lock of this work. What it asks for by and by in one operation comes last everywhere.</summary>
+    /// <summary>Returns true if nobody waits for any lock of the target, so it cannot be in a cycle. Further requests of the same operation join the end of their queues and add no waiters.</summary>
     private bool IsLonely(LockEntry cause, bool isNew)
     {
         if (!isNew) return _isLonely = _isLonely && _lonely.Add(cause.Queue) && !IsWaitedFor(cause);
@@ -150,11 +151,11 @@ internal sealed class CircleSearch
     private static bool IsWaitedFor(LockEntry entry) =>
         entry.Held is null ? entry.Next is not null : entry.Queue.Waiting.First is not null || entry.Queue.Converting.Count > (entry.Wanted is null ? 0 : 1);
 
-    /// <summary>It waits for the work that is looked for. All other work that it waits for is looked at later.</summary>
+    /// <summary>Returns true if this entry waits directly for the target. Queues every other work unit that it waits for.</summary>
     private bool IsForGoal(LockEntry wait)
     {
         if (wait is { Slots: > 1, Held: null }) return false;
-        var modes = LockModes.Set(wait.Wanted!.Value);   // of all who have to be served first, and of this one: it waits
+        var modes = LockModes.Set(wait.Wanted!.Value);   // accumulates the modes of this waiter and of those that must be served first
         return IsForThoseBefore(wait, ref modes) || IsForHolders(wait, modes);
     }
 
@@ -172,7 +173,7 @@ internal sealed class CircleSearch
                 break;
             }
 
-            if (!LockModes.GoesWithAll(other.Wanted!.Value, modes) && IsOfGoal(other, wait)) return true;   // it waits too
+            if (!LockModes.GoesWithAll(other.Wanted!.Value, modes) && IsOfGoal(other, wait)) return true;   // waiters have Wanted set
             passed.Add((other, modes | known.Compared));
             modes |= LockModes.Set(other.Wanted.Value);
         }
@@ -189,7 +190,7 @@ internal sealed class CircleSearch
 
     private bool IsForHolders(LockEntry wait, int modes)
     {
-        bool IsFor(LockEntry holder) => holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.GoesWithAll(holder.Held!.Value, modes) && IsOfGoal(holder, wait);   // holders hold
+        bool IsFor(LockEntry holder) => holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.GoesWithAll(holder.Held!.Value, modes) && IsOfGoal(holder, wait);   // holders have Held set
         var (compared, except) = _held.GetValueOrDefault(wait.Queue);
         if ((modes & ~compared) == 0) return except is not null && IsFor(except);
         for (var holder = wait.Queue.Holders.First; holder is not null; holder = holder.Next)
@@ -202,11 +203,11 @@ internal sealed class CircleSearch
         return false;
     }
 
-    /// <summary>The work of this one is looked for. Else what that work waits for is looked at later.</summary>
+    /// <summary>Returns true if the blocking entry belongs to the target. Otherwise queues the waiting entries of the blocker's work unit.</summary>
     private bool IsOfGoal(LockEntry blocker, LockEntry wait)
     {
         if (_goal == (blocker.Owner, blocker.Work)) return true;
-        if (blocker.Owner.HasEnded || blocker.Owner.IsLost) return false;   // it ends by itself
+        if (blocker.Owner.HasEnded || blocker.Owner.IsLost) return false;   // its locks are released without any action by the client
         if (blocker.Owner.FurtherLocksOf(blocker.Work) is { } further)
         {
             if (!_opened.Add(further)) return false;
@@ -247,7 +248,7 @@ internal sealed class CircleSearch
         return way;
     }
 
-    /// <summary>The search ended early: some of what it reached leads to the goal.</summary>
+    /// <summary>Discards what the current search visited. The search stopped at a cycle, so some of those entries do lead to the target.</summary>
     private void ForgetSearch()
     {
         foreach (var wait in _reachedNow) _waitedFor.Remove(wait);

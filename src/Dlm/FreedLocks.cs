@@ -2,8 +2,8 @@ using Membership.Links;
 
 namespace Membership.Dlm;
 
-/// <summary>What programs of a lost daemon had is free for others.</summary>
-/// <param name="Node">Whose programs.</param>
-/// <param name="Count">So many locks.</param>
-/// <param name="Names">The first of them, ascending; none where there are too many to look through.</param>
+/// <summary>Describes the locks that were released because their clients' daemon failed.</summary>
+/// <param name="Node">The node that the clients were connected to.</param>
+/// <param name="Count">The number of locks released.</param>
+/// <param name="Names">The first few lock names, in ascending order; empty if there were too many locks to scan.</param>
 public sealed record FreedLocks(NodeId Node, int Count, IReadOnlyList<string> Names);

@@ -2,16 +2,16 @@ using Membership.Totem;
 
 namespace Membership.Dlm;
 
-/// <summary>What locks ask of their surroundings.</summary>
+/// <summary>The actions that the lock manager requests from its host.</summary>
 public interface ILockEffects
 {
-    /// <summary>Order this for the table of locks. Returns its number; 0: too many are under way.</summary>
+    /// <summary>Submits an operation on the lock table to the total order. Returns its sequence number, or 0 if too many operations are in flight.</summary>
     ulong SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits = WhoWaits.Anybody);
 
-    /// <summary>A session of this node has to hear this.</summary>
+    /// <summary>Delivers a lock event to a session of this node.</summary>
     void LockNews(in LockNews news);
 
-    /// <summary>For the history: what a lost daemon's programs had others may have.</summary>
+    /// <summary>Reports, for the event history, that the locks of a failed daemon's clients were released.</summary>
     void LocksFreed(FreedLocks freed)
     {
     }

@@ -2,44 +2,44 @@ using Membership.Links;
 
 namespace Membership.Dlm;
 
-/// <summary>A program that may have locks.</summary>
-/// <param name="Node">Whose daemon it speaks with.</param>
-/// <param name="Boot">Of that daemon: a new one does not know the sessions of the last.</param>
-/// <param name="Number">At that daemon.</param>
+/// <summary>The cluster-wide id of a client's lock session.</summary>
+/// <param name="Node">The node whose daemon the client is connected to.</param>
+/// <param name="Boot">The daemon's incarnation. A restarted daemon does not know the sessions of its predecessor.</param>
+/// <param name="Number">The session's number within that daemon.</param>
 public readonly record struct SessionId(NodeId Node, ulong Boot, uint Number);
 
-/// <summary>A session in the table, with all that it has or wants.</summary>
+/// <summary>A session in the lock table, with all the locks that it holds or waits for.</summary>
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
-    private readonly Dictionary<ulong, FurtherLocks> _furtherLocks = [];   // of pieces of work with more than one
-    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _before;   // as the copy of this number has it, which was begun before it changed
+    private readonly Dictionary<ulong, FurtherLocks> _furtherLocks = [];   // only for work units with more than one lock
+    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _before;   // the state at the start of the snapshot with this number
 
-    /// <summary>Another one when its program goes on at another node.</summary>
+    /// <summary>The session's id. It changes when the client migrates to another node.</summary>
     public SessionId Id { get; set; } = id;
 
-    /// <summary>By their request.</summary>
+    /// <summary>The session's lock entries, keyed by request number.</summary>
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
-    /// <summary>Its node is gone. It may act on what it holds a little longer, but nobody speaks for it any more.</summary>
+    /// <summary>True if the session's node has left the view. The client may use its locks until its lease expires, but no member represents it.</summary>
     public bool IsLost { get; set; }
 
-    /// <summary>An operator ended it: it has what it has until its time is over, and takes it nowhere else.</summary>
+    /// <summary>True if an operator revoked the session. It keeps its locks until its lease expires, and cannot migrate to another node.</summary>
     public bool IsRevoked { get; set; }
 
-    /// <summary>It is over, and what is left of it counts as held until it is swept.</summary>
+    /// <summary>True if the session has ended. Its remaining locks count as held until they are swept.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Its program ended it: nothing that it had is in doubt.</summary>
+    /// <summary>True if the client closed the session itself, so its lock values are not in doubt.</summary>
     public bool IsInOrder { get; set; }
 
-    /// <summary>Called before it changes: a copy has all as it was at its beginning, and then hears what changed it.</summary>
+    /// <summary>Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the snapshot and then replays later operations.</summary>
     public void Remember(int copy)
     {
         if (_before.Copy != copy) _before = In(copy);
     }
 
-    /// <summary>How the last copy of the table has it.</summary>
+    /// <summary>Returns the session's state at the start of the given snapshot, which must be the latest one.</summary>
     public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) In(int copy) => _before.Copy == copy ? _before : (copy, Id, IsRevoked, HasEnded);
 
     public void Add(LockEntry entry)
@@ -58,11 +58,11 @@ internal sealed class LockOwner(SessionId id)
         if (further.Count == 0) _furtherLocks.Remove(entry.FirstOfWork);
     }
 
-    /// <summary>All locks of a piece of work but the first; null: there are none.</summary>
-    /// <param name="work">See <see cref="LockEntry.Work"/>.</param>
+    /// <summary>Returns the locks of a work unit other than its first, or null if there are none.</summary>
+    /// <param name="work">The work unit's id; see <see cref="LockEntry.Work"/>.</param>
     public FurtherLocks? FurtherLocksOf(ulong work) => _furtherLocks.GetValueOrDefault(work);
 
-    /// <summary>All locks of a piece of work, oldest first.</summary>
+    /// <summary>Returns all locks of a work unit, oldest first.</summary>
     public IEnumerable<LockEntry> LocksOf(ulong work)
     {
         if (_locks.TryGetValue(work, out var first)) yield return first;
@@ -71,10 +71,10 @@ internal sealed class LockOwner(SessionId id)
     }
 }
 
-/// <summary>Locks of one piece of work in the order in which they came. Each goes at no cost, whatever their number.</summary>
+/// <summary>The locks of a work unit other than its first, in arrival order. Removal takes amortized constant time.</summary>
 internal sealed class FurtherLocks
 {
-    private readonly List<LockEntry?> _entries = [];   // null: it has gone
+    private readonly List<LockEntry?> _entries = [];   // null marks a removed entry
 
     public int Count { get; private set; }
 
@@ -92,56 +92,56 @@ internal sealed class FurtherLocks
         _entries[entry.Turn] = null;
         if (--Count >= _entries.Count / 2) return;
         _entries.RemoveAll(static one => one is null);
-        for (var turn = 0; turn < _entries.Count; turn++) _entries[turn]!.Turn = turn;   // those that are left
+        for (var turn = 0; turn < _entries.Count; turn++) _entries[turn]!.Turn = turn;   // the nulls were just removed
     }
 }
 
-/// <summary>One session's interest in one name. There may be a million of them: each field counts.</summary>
+/// <summary>One session's hold on, or request for, one named lock. There can be a million entries, so every field costs memory.</summary>
 internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
 {
     public LockQueue Queue { get; } = queue;
 
     public LockOwner Owner { get; } = owner;
 
-    /// <summary>Names it within its session.</summary>
+    /// <summary>The request number, which identifies the entry within its session.</summary>
     public ulong Request { get; } = request;
 
-    /// <summary>The first lock of the piece of work that this one belongs to as a further one; 0: it is the first itself.</summary>
+    /// <summary>The request number of the first lock of this entry's work unit; 0 if this entry is the first.</summary>
     public ulong FirstOfWork { get; init; }
 
-    /// <summary>The piece of work that has or wants this lock, and ends only when it has had all its locks.</summary>
+    /// <summary>The id of the work unit that this entry belongs to. A work unit is a client task that can finish only after it has acquired all its locks. Work units are the nodes of the wait-for graph.</summary>
     public ulong Work => FirstOfWork > 0 ? FirstOfWork : Request;
 
-    /// <summary>It is the first of several locks of its work, and not granted yet.</summary>
+    /// <summary>True if this is the first of several locks of its work unit and has not been granted yet.</summary>
     public bool IsAwaitedFirst => this is { Held: null, FirstOfWork: 0 } && Owner.FurtherLocksOf(Request) is not null;
 
-    /// <summary>Its place among the <see cref="FurtherLocks"/> of its work.</summary>
+    /// <summary>The entry's index in the <see cref="FurtherLocks"/> of its work unit.</summary>
     public int Turn { get; set; }
 
-    /// <summary>Of the last grant that keeps others out; 0: there was none.</summary>
+    /// <summary>The fencing token of the entry's latest grant in a mode that has tokens; 0 if there was none.</summary>
     public ulong Token { get; set; }
 
-    /// <summary>Neighbours in the one list of its name that it is in.</summary>
+    /// <summary>The next entry in the lock's list of holders or waiters. An entry is in exactly one of these lists.</summary>
     public LockEntry? Next { get; set; }
 
-    /// <summary>As <see cref="Next"/>; that of the first one is the last one.</summary>
+    /// <summary>The previous entry in the same list as <see cref="Next"/>. The first entry points to the last.</summary>
     public LockEntry? Previous { get; set; }
 
-    /// <summary>What it holds; null: nothing yet.</summary>
+    /// <summary>The granted mode; null if the lock has not been granted yet.</summary>
     public LockMode? Held { get; set; }
 
-    /// <summary>What it waits for; null: nothing.</summary>
+    /// <summary>The mode that the entry waits for; null if it is not waiting.</summary>
     public LockMode? Wanted { get; set; }
 
-    /// <summary>Together with how many others of its kind it may be exclusive, itself included.</summary>
+    /// <summary>The number of exclusive holders allowed at once, including this one. A value above 1 makes the lock a counting semaphore.</summary>
     public ushort Slots { get; set; } = 1;
 
-    /// <summary>Its program may keep the lock without using it. Asked for it, it gives it back, or says that it uses it.</summary>
+    /// <summary>True if the client may cache the lock while not using it. When another session wants it, the client releases it or reports that it is in use.</summary>
     public bool Keeps { get; set; }
 
-    /// <summary>It waits for nothing but to hear whether the lock is free.</summary>
+    /// <summary>True for a try-lock, which waits only until it is known whether the lock is free.</summary>
     public bool IsTrying { get; init; }
 
-    /// <summary>Its holder was told that somebody waits. Not part of the state: it is said again to a holder whose daemon begins anew.</summary>
+    /// <summary>True if the holder has been notified of a waiter. This is not replicated state, so the notification is repeated when the holder's node reloads the table.</summary>
     public bool IsAsked { get; set; }
 }

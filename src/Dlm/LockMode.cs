@@ -1,50 +1,51 @@
 namespace Membership.Dlm;
 
-/// <summary>What a lock allows its holder, and what it keeps others from. The classic six of lock managers.</summary>
+/// <summary>The six classic lock modes of a distributed lock manager (NL, CR, CW, PR, PW, EX).</summary>
 public enum LockMode : byte
 {
-    /// <summary>Nothing: keeps a place.</summary>
+    /// <summary>Grants no access and conflicts with nothing. Serves as a placeholder on the lock.</summary>
     Null,
 
-    /// <summary>To read what others may be writing.</summary>
+    /// <summary>Allows reading while others may write.</summary>
     ConcurrentRead,
 
-    /// <summary>To write beside other writers.</summary>
+    /// <summary>Allows writing alongside other concurrent writers.</summary>
     ConcurrentWrite,
 
-    /// <summary>To read while nobody writes.</summary>
+    /// <summary>Allows reading and excludes all writers.</summary>
     ProtectedRead,
 
-    /// <summary>To write alone, while others may read.</summary>
+    /// <summary>Allows writing and excludes other writers. Concurrent readers are still allowed.</summary>
     ProtectedWrite,
 
-    /// <summary>To be alone.</summary>
+    /// <summary>Excludes all other readers and writers.</summary>
     Exclusive,
 }
 
-/// <summary>Which modes go together.</summary>
+/// <summary>The compatibility rules of the lock modes.</summary>
 public static class LockModes
 {
-    /// <summary>For each mode the ones that may be held beside it, a bit each.</summary>
+    /// <summary>The compatibility matrix: for each mode, a bit mask of the modes that may be held at the same time.</summary>
     private static ReadOnlySpan<byte> Beside => [0b111111, 0b011111, 0b000111, 0b001011, 0b000011, 0b000001];
 
-    /// <summary>Two holders may have these at a time.</summary>
+    /// <summary>Returns true if two sessions may hold these modes at the same time.</summary>
     public static bool GoTogether(LockMode one, LockMode other) => (Beside[(int)one] >> (int)other & 1) != 0;
 
-    /// <summary>One mode as a set, to be joined with others by <c>|</c>.</summary>
+    /// <summary>Returns the bit mask for one mode. Combine masks with <c>|</c>.</summary>
     internal static int Set(LockMode mode) => 1 << (int)mode;
 
-    /// <summary>Two holders may have this mode and any of a set at a time.</summary>
+    /// <summary>Returns true if the mode is compatible with every mode in the bit mask.</summary>
     internal static bool GoesWithAll(LockMode mode, int set) => (set & ~Beside[(int)mode]) == 0;
 
-    /// <summary>Whoever lets others have what <paramref name="held"/> leaves them gives them no less with this mode.</summary>
+    /// <summary>Returns true if <paramref name="mode"/> is compatible with every mode that <paramref name="held"/> is compatible with.</summary>
     internal static bool IsWithin(LockMode mode, LockMode held) => (Beside[(int)held] & ~Beside[(int)mode]) == 0;
 
     /// <summary>
-    /// It keeps others out, and its grants have tokens. Whatever goes together with a lock of this mode goes together with all that may be held beside it: a holder vouches for those nobody knows of.
+    /// Returns true for ConcurrentWrite and stronger modes, whose grants carry fencing tokens. Any two modes that are compatible with such a mode are compatible with each other.
+    /// So while a member holds it, a compatible grant cannot conflict with an unknown holder outside the view.
     /// </summary>
     public static bool KeepsOut(LockMode mode) => mode >= LockMode.ConcurrentWrite;
 
-    /// <summary>What a holder may act on while it waits for another mode: no more than both allow.</summary>
+    /// <summary>Returns the mode that a holder may rely on during a conversion: the strongest one that both the held and the requested mode cover.</summary>
     public static LockMode Common(LockMode held, LockMode wanted) => IsWithin(held, wanted) ? held : IsWithin(wanted, held) ? wanted : LockMode.ConcurrentRead;
 }

@@ -1,91 +1,91 @@
 namespace Membership.Dlm;
 
-/// <summary>Something that a session has to hear.</summary>
-/// <param name="Session">Whose.</param>
-/// <param name="Request">Of which lock; 0: of all, and the session is over.</param>
-/// <param name="What">What happened.</param>
-/// <param name="Mode">Held now, or wanted by somebody else.</param>
-/// <param name="Token">Fencing token of a grant that keeps others out; 0: of one that does not.</param>
-/// <param name="Value">What the last holder that was alone left, where the lock is granted.</param>
-/// <param name="IsInDoubt">A holder was lost that could have changed <paramref name="Value"/>.</param>
-/// <param name="Circle">Of a deadlock: who waits for whom.</param>
+/// <summary>An event that must be delivered to a lock session.</summary>
+/// <param name="Session">The recipient.</param>
+/// <param name="Request">The lock's request number; 0 if the event concerns the whole session, such as its end.</param>
+/// <param name="What">The kind of event.</param>
+/// <param name="Mode">The mode that was granted, or that another session is waiting for.</param>
+/// <param name="Token">The grant's fencing token; 0 for a mode without tokens.</param>
+/// <param name="Value">For a grant, the lock value left by the last writer.</param>
+/// <param name="IsInDoubt">True if a holder that could have changed <paramref name="Value"/> was lost.</param>
+/// <param name="Circle">For a deadlock, a description of the cycle.</param>
 public readonly record struct LockNews(SessionId Session, ulong Request, LockNewsKind What, LockMode Mode = LockMode.Null, ulong Token = 0, byte[]? Value = null, bool IsInDoubt = false, string? Circle = null)
 {
-    /// <summary>So often the program may take the lock under this grant, each time with a token higher by one; 0 or 1: once.</summary>
+    /// <summary>The number of times that the client may acquire the lock locally under this grant, incrementing the fencing token each time. 0 and 1 both mean once.</summary>
     public uint Takings { get; init; }
 }
 
-/// <summary>Kinds of <see cref="LockNews"/>.</summary>
+/// <summary>The kinds of <see cref="LockNews"/>.</summary>
 public enum LockNewsKind
 {
-    /// <summary>The session has the lock in this mode.</summary>
+    /// <summary>The session now holds the lock in the given mode.</summary>
     Granted,
 
-    /// <summary>It was not free, and the session did not want to wait. What it had before it has still.</summary>
+    /// <summary>The lock was not free, and the request was not to wait. The session keeps any mode that it already held.</summary>
     Busy,
 
-    /// <summary>Waiting would be waiting for itself; what the session has goes on.</summary>
+    /// <summary>The request was refused because waiting would deadlock. The session keeps the locks that it holds.</summary>
     Deadlock,
 
-    /// <summary>The session has it, and somebody else waits for it.</summary>
+    /// <summary>Another session is waiting for a lock that this session holds.</summary>
     Wanted,
 
-    /// <summary>The session has it no longer.</summary>
+    /// <summary>The session no longer holds the lock.</summary>
     Lost,
 
-    /// <summary>An operator ended the session: what it has is over with its time.</summary>
+    /// <summary>An operator revoked the session. Its locks end when its lease expires.</summary>
     Revoked,
 
-    /// <summary>The session goes on for one of another node. It has been told all that it has; what it waited for it waits for still.</summary>
+    /// <summary>The session has taken over from a session of another node. All its held locks have been reported, and its waiting requests are still queued.</summary>
     Resumed,
 }
 
-/// <summary>What became of a question for a lock at this node.</summary>
+/// <summary>The result of submitting a lock request at this node.</summary>
 public enum LockAnswer
 {
-    /// <summary>Its session hears of it.</summary>
+    /// <summary>The request was accepted. The session gets the outcome as an event.</summary>
     Taken,
 
-    /// <summary>Too much of this node is under way.</summary>
+    /// <summary>This node has too many operations in flight.</summary>
     TooManyUnderWay,
 
-    /// <summary>The cluster has as many locks as it can keep.</summary>
+    /// <summary>The cluster has reached its maximum number of locks.</summary>
     TableFull,
 
-    /// <summary>So many have or want one of the names that no more can be looked through.</summary>
+    /// <summary>One of the requested locks has reached its maximum number of holders and waiters.</summary>
     NameFull,
 
-    /// <summary>So many wait that nobody can find out in time whether this question would close a circle.</summary>
+    /// <summary>There are too many waiters to check this request for deadlock in time.</summary>
     TooManyWait,
 
-    /// <summary>The session has no such lock.</summary>
+    /// <summary>The session does not hold the lock.</summary>
     NotHeld,
 
-    /// <summary>The lock waits for another mode already, and goes on waiting.</summary>
+    /// <summary>The lock already has a pending conversion, which stays queued.</summary>
     Converting,
 
-    /// <summary>The number names another lock of the session.</summary>
+    /// <summary>The session already uses this request number for another lock.</summary>
     NumberInUse,
 
-    /// <summary>The request does not fit into one message of the ring.</summary>
+    /// <summary>The request does not fit into one ring message.</summary>
     TooLarge,
 }
 
-/// <summary>One session's place at one name.</summary>
-/// <param name="Name">Of the lock.</param>
-/// <param name="Session">Who.</param>
-/// <param name="Request">Names it within the session.</param>
-/// <param name="Held">Null: it waits, and has nothing.</param>
-/// <param name="Wanted">Null: it waits for nothing.</param>
-/// <param name="Token">Of the last grant that keeps others out.</param>
-/// <param name="IsLost">Its node is gone; the lock is free when the view is clear.</param>
-/// <param name="Slots">So many may be exclusive at a time.</param>
-/// <param name="MayBeKept">Its program gives it back when asked, unless it uses it.</param>
+/// <summary>A read-only description of one holder or waiter of a lock.</summary>
+/// <param name="Name">The lock's name.</param>
+/// <param name="Session">The session that holds or waits for the lock.</param>
+/// <param name="Request">The request number within the session.</param>
+/// <param name="Held">The granted mode; null if the lock has not been granted yet.</param>
+/// <param name="Wanted">The mode that the session waits for; null if it is not waiting.</param>
+/// <param name="Token">The fencing token of the latest grant in a mode that has tokens.</param>
+/// <param name="IsLost">True if the session's node has left the view. The lock is released once all earlier leases have expired.</param>
+/// <param name="Slots">The number of exclusive holders allowed at once.</param>
+/// <param name="MayBeKept">True if the client may be caching the lock. It then releases the lock on request, unless it is in use.</param>
 public readonly record struct LockLine(string Name, SessionId Session, ulong Request, LockMode? Held, LockMode? Wanted, ulong Token, bool IsLost, int Slots, bool MayBeKept);
 
-/// <summary>One name, as a node knows it.</summary>
-/// <param name="Name">Of the lock.</param>
-/// <param name="Value">What the last holder that was alone left.</param>
-/// <param name="IsInDoubt">A holder was lost that could have changed <paramref name="Value"/>.</param>
-/// <param name="Lines">Holders, then who waits, in their order.</param>
+/// <summary>The state of one named lock, as known to this node.</summary>
+/// <param name="Name">The lock's name.</param>
+/// <param name="Value">The lock value left by the last writer.</param>
+/// <param name="IsInDoubt">True if a holder that could have changed <paramref name="Value"/> was lost.</param>
+/// <param name="Lines">The holders, followed by the waiters in queue order.</param>
 public sealed record LockState(string Name, byte[] Value, bool IsInDoubt, IReadOnlyList<LockLine> Lines);

@@ -3,35 +3,35 @@ using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <content>What a daemon knows of its programs.</content>
+/// <content>The daemon's local, unreplicated state of its client sessions.</content>
 public sealed partial class LockNode
 {
-    /// <summary>A program, as its daemon knows it.</summary>
+    /// <summary>The local state of one client session.</summary>
     private sealed class Session
     {
         public Dictionary<ulong, Local> Locks { get; } = [];
 
-        /// <summary>What it waited for at another node: its program asks for that once more.</summary>
+        /// <summary>Requests that were still waiting when the session migrated from another node. The client sends them again.</summary>
         public HashSet<ulong> Inherited { get; } = [];
 
-        /// <summary>Without another word of it until then it is over.</summary>
+        /// <summary>The time at which the session ends unless the client renews it.</summary>
         public Instant SilentAt { get; set; }
 
-        /// <summary>By what this daemon and others told it its program acts no longer than that, however slow its clock is.</summary>
+        /// <summary>The latest time at which the client can still be using its locks, given all leases issued to it by any daemon and allowing for clock drift.</summary>
         public Instant ActsUntil { get; set; }
 
-        /// <summary>It has lost all, and is kept until its program certainly acts no more.</summary>
+        /// <summary>True if the session has lost all its locks. It is retained until the client has certainly stopped using them.</summary>
         public bool IsOver { get; set; }
 
-        /// <summary>An operator ended it: it gets no new time.</summary>
+        /// <summary>True if an operator revoked the session. Its lease is no longer renewed.</summary>
         public bool IsRevoked { get; set; }
 
-        /// <summary>Number of the operation by which it goes on for a session of another node; 0: it does not, or has heard what it has.</summary>
+        /// <summary>The number of the pending operation by which this session takes over from a session of another node; 0 if there is none or it has completed.</summary>
         public ulong Resumes { get; set; }
 
         public bool HoldsSomething => Locks.Values.Any(static local => local.Held is not null);
 
-        /// <summary>Its program is told that it may act until then.</summary>
+        /// <summary>Records that the client was given a lease until the given time, and adds the clock drift margin.</summary>
         public void ActsFor(Instant now, Instant until)
         {
             var end = until > now ? until + ((until - now) / QuorumOptions.ClockMargin) : now;
@@ -39,15 +39,15 @@ public sealed partial class LockNode
         }
     }
 
-    /// <summary>A lock as its session knows it.</summary>
-    /// <param name="Held">What it was told that it has; null: nothing.</param>
-    /// <param name="Asked">What it has asked, and has no answer to.</param>
-    /// <param name="Number">Of the operation that asked.</param>
+    /// <summary>The state of one lock as the client knows it.</summary>
+    /// <param name="Held">The mode that was reported to the client as granted; null if none.</param>
+    /// <param name="Asked">The client's unanswered request, if any.</param>
+    /// <param name="Number">The number of the operation that carries that request.</param>
     private sealed record Local(LockMode? Held, LockOperation? Asked = null, ulong Number = 0)
     {
         private static readonly Local[] Shared = [.. Enum.GetValues<LockMode>().Select(static mode => new Local(mode))];
 
-        /// <summary>Whoever holds a lock and asks for nothing: there may be a million of them, and one object for each mode.</summary>
+        /// <summary>Returns the shared instance for a lock that is held with no pending request. There can be a million such locks, so each mode has one instance.</summary>
         public static Local Holding(LockMode mode) => Shared[(int)mode];
     }
 }

@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm;
 
-/// <content>The table as it is kept the same on all nodes: what is ordered, how a view begins and ends, and how a member gets it that has none.</content>
+/// <content>Connects the lock table to replication: ordered operations, the start and end of views, and snapshot transfer.</content>
 public sealed partial class LockNode
 {
     void IReplicatedTable.GoBy(uint rules)
@@ -15,8 +15,8 @@ public sealed partial class LockNode
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => LockOperation.Read(operation) switch
     {
-        LockOperation.Release release => (release with { Again = true }).ToBytes(),   // others may have had it since, in a view that this table does not know
-        LockOperation.Close close when writtenFor == 0 && _table.Rules > 0 => (close with { IsLost = true }).ToBytes(),   // it did not say
+        LockOperation.Release release => (release with { Again = true }).ToBytes(),   // another session may have held the lock since, in a view that this table has not seen
+        LockOperation.Close close when writtenFor == 0 && _table.Rules > 0 => (close with { IsLost = true }).ToBytes(),   // protocol version 0 does not record whether the close was clean
         _ => operation.ToArray(),
     };
 
@@ -37,7 +37,7 @@ public sealed partial class LockNode
             ReadSessions(ref reader, member, reader.Flag() ? interrupted : sessions);
             if (member.Rules > 0) ReadSessions(ref reader, member, sessions);
             if ((member.Rules >= QuorumOptions.ThirdRules && reader.Flag()) || member.IsOutOfStep) outOfStep.Add(member.Node);
-            Invariant.Holds(reader.IsComplete, "DLM-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.Rules}");   // it was written by a member that runs the same table
+            Invariant.Holds(reader.IsComplete, "DLM-2", $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.Rules}");   // the bytes come from WriteLocal on another member
         }
 
         SayReleasesAgain();
@@ -48,7 +48,7 @@ public sealed partial class LockNode
 
     void IReplicatedTable.Cleared(Place place)
     {
-        _compares |= _table.MayBeOld;   // not all that it says was told
+        _compares |= _table.MayBeOld;   // some grants were withheld while the table might have been stale
         _table.Cleared(place);
     }
 
@@ -66,7 +66,7 @@ public sealed partial class LockNode
         _wasInterrupted |= IsLeaseOver;
         if (!_wasInterrupted) return;
 
-        // Who came from another node, and has not heard that it has its locks from this one, acts by what that node told it. For how long is known when there is a view again.
+        // A migrating client that has not yet been told of its locks still uses the lease from its previous node. That lease's end is known only in the next view.
         foreach (var (session, coming) in _sessions.Where(static session => session.Value is { Resumes: > 0, IsOver: false }))
         {
             if (_table.LocksOf(IdOf(session)).Any(static entry => entry.Held is not null)) GiveUp(coming, Instant.Never);
@@ -86,7 +86,7 @@ public sealed partial class LockNode
     void ILargeTable.ReadPiece(ref StateReader reader, bool isFirst, bool isLast)
     {
         if (isFirst) _incoming = new LockTable { Rules = _table.Rules };
-        _incoming!.ReadPiece(ref reader);   // there was a first piece
+        _incoming!.ReadPiece(ref reader);   // created with the first chunk
         if (isLast) (_table, _incoming) = (_incoming, null);
     }
 
@@ -105,8 +105,8 @@ public sealed partial class LockNode
     }
 
     /// <summary>
-    /// The first rules have one list, and what its sessions have is free at once where it is called interrupted. So while a program that has lost all may still act, the list is not called so and names only such sessions.
-    /// The others have nothing: they lose their places in the queues, and ask again.
+    /// Writes the local sessions in the format of protocol version 0. That format has a single list, and flagging it as interrupted releases its sessions' locks immediately.
+    /// So while a client that has lost its locks may still be using them, the flag is left unset and the list contains only such sessions. The other sessions hold nothing; they lose their queue positions and resend their requests.
     /// </summary>
     private void WriteByFirstRules(StateWriter writer)
     {
@@ -115,7 +115,7 @@ public sealed partial class LockNode
         WriteSessions(writer, session => session.IsOver || !isOnlyOver);
     }
 
-    /// <summary>The first rules overlook a circle that the first lock of a piece of work closes where it is asked for again after the others. Each that may have done so is looked at once more.</summary>
+    /// <summary>Queues a deadlock check for each work unit whose first lock is still waiting. Protocol version 0 misses a cycle that forms when the first lock is resent after the others.</summary>
     private void AskForCircles()
     {
         foreach (var session in _sessions.Keys)

@@ -5,20 +5,21 @@ using Membership.Totem;
 
 namespace Membership.Dlm;
 
-/// <summary>Locks of one node: the table that all members share, and the sessions of this node's daemon.</summary>
+/// <summary>The lock manager of one node: the replicated lock table, and the sessions of this daemon's clients.</summary>
 /// <remarks>
-/// Single-threaded; no I/O. A session is told only what the next primary view will know too: what is ordered while a view breaks up is told when that view has begun. A session lives as long as it asks for time. One that
-/// held something when the lease of this node ended has lost all, and so has one that was silent for longer than its time: their programs know by their own clocks.
+/// Single-threaded; performs no I/O. A session is told only what the next primary view will also know, so events ordered during a view change are withheld until that view starts.
+/// A session lives as long as its client renews its lease. It loses all its locks if it misses a renewal, or if this node's lease expires while it holds a lock.
+/// In both cases the client detects the loss by its own clock.
 /// </remarks>
 public sealed partial class LockNode : ILargeTable
 {
-    /// <summary>Some 700 MB on each node.</summary>
+    /// <summary>The maximum number of lock entries in the cluster. They take about 700 MB on each node.</summary>
     public const int LocksMax = 2_000_000;
 
-    /// <summary>Of those who have or want one name: every program of 64 nodes once.</summary>
+    /// <summary>The maximum number of holders and waiters of one lock: enough for every client on 64 nodes.</summary>
     public const int PlacesMax = 262_144;
 
-    /// <summary>Locks that may be waited for in the cluster where somebody who has one wants another: who waits for whom has to be found out at all nodes.</summary>
+    /// <summary>The number of waiters in the cluster above which a work unit cannot request an additional lock. This bounds the deadlock detection that every node must run.</summary>
     public const int WaitsMax = 500_000;
 
     private const int SweepsMax = 8;
@@ -27,25 +28,25 @@ public sealed partial class LockNode : ILargeTable
     private readonly ulong _boot;
     private readonly IReplicatedTable _resources;
     private readonly SortedDictionary<uint, Session> _sessions = [];
-    private readonly Queue<LockOperation> _unsaid = new();   // words that cannot be refused, while too much is under way
+    private readonly Queue<LockOperation> _unsaid = new();   // operations that must not be dropped, queued while too many are in flight
     private LockTable _table = new();
-    private LockTable? _incoming;   // on its way here
+    private LockTable? _incoming;   // the snapshot being received
     private uint _lastSession;
     private Instant _othersEnd;
     private bool _isSuspended;
     private bool _wasInterrupted;
     private bool _compares;
-    private bool _isSweeper;     // of all members the one that sees to it that what was marked is swept
-    private int _sweeps;         // that are under way
+    private bool _isSweeper;     // this member submits the Sweep operations for the view
+    private int _sweeps;         // Sweep operations in flight
 
-    /// <param name="self">This node.</param>
-    /// <param name="boot">Short boot id of this start.</param>
-    /// <param name="resources">Knows of which absent nodes an operator vouches that nothing runs there.</param>
+    /// <param name="self">The id of the local node.</param>
+    /// <param name="boot">The short incarnation id of this daemon run.</param>
+    /// <param name="resources">The resource table, which knows the absent nodes that an operator has confirmed as down.</param>
     public LockNode(NodeId self, ulong boot, IReplicatedTable resources) => (_self, _boot, _resources) = (self, boot, resources);
 
     /// <summary>
-    /// This node may hold nothing now. Where that is so outside the primary view others may have what the table gives its sessions, also what those know nothing of: that it was granted, or is not given back yet.
-    /// Within the view it is theirs still.
+    /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the table lists for this node's sessions,
+    /// including grants and releases that the sessions have not yet been told of. Inside a primary view the sessions still own those locks.
     /// </summary>
     public bool IsLeaseOver
     {
@@ -57,63 +58,63 @@ public sealed partial class LockNode : ILargeTable
         }
     }
 
-    /// <summary>The largest operation that the ring carries, in bytes.</summary>
+    /// <summary>The size of the largest operation that the ring can carry, in bytes.</summary>
     public int OperationBytesMax { get; init; } = int.MaxValue;
 
-    /// <summary>Some session of this node has a lock.</summary>
+    /// <summary>True if any session of this node holds a lock.</summary>
     public bool HoldsSomething { get; private set; }
 
-    /// <summary>This node is in a primary view, and knows all locks.</summary>
+    /// <summary>True if this node is in a primary view and has the current lock table.</summary>
     public bool IsLive { get; private set; }
 
-    /// <summary>Nobody outside the view can have a lock: each may be given as soon as it is free.</summary>
+    /// <summary>True if all earlier leases have expired. No node outside the view can hold a lock, so any free lock may be granted.</summary>
     public bool IsClear => IsLive && _table.IsClear;
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    /// <summary>Everybody who has or wants a lock, by name.</summary>
+    /// <summary>All holders and waiters, ordered by lock name.</summary>
     public IEnumerable<LockLine> Lines => _table.Queues.SelectMany(static queue => LinesOf(queue));
 
-    /// <summary>Names after this one, ascending, looked up as they are read.</summary>
+    /// <summary>Lazily enumerates the locks whose names sort after the given one, in ascending order.</summary>
     public IEnumerable<LockState> After(string name) => _table.After(name).Select(StateOf);
 
-    /// <summary>Null: nobody has or wants this lock.</summary>
+    /// <summary>Returns the state of a lock, or null if it has no holders or waiters.</summary>
     public LockState? Find(string name) => _table.Find(name) is { } queue ? StateOf(queue) : null;
 
     bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;
 
-    /// <summary>A program begins; returns its number. It has to <see cref="Extend"/> its time again and again.</summary>
+    /// <summary>Opens a session and returns its number. The client must renew it regularly with <see cref="Extend"/>.</summary>
     public uint Open(Instant now, Instant holdsUntil, TimeSpan lease)
     {
         do _lastSession++;
-        while (_lastSession == 0 || _sessions.ContainsKey(_lastSession));   // after 2^32 of them the first ones may still be there
+        while (_lastSession == 0 || _sessions.ContainsKey(_lastSession));   // after the counter wraps, early sessions may still be open
         _sessions[_lastSession] = new Session();
         Extend(_lastSession, now, holdsUntil, lease);
         return _lastSession;
     }
 
-    /// <summary>Names a session of this node to all nodes.</summary>
+    /// <summary>Returns the cluster-wide id of a local session.</summary>
     public SessionId IdOf(uint session) => new(_self, _boot, session);
 
-    /// <summary>How many locks a session holds or requests. For a session of this node that includes requests not ordered yet.</summary>
+    /// <summary>Returns the number of locks that a session holds or has requested. For a local session this includes requests that are not ordered yet.</summary>
     public int CountOf(SessionId id) => id == IdOf(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
 
-    /// <summary>Until when a session may act on what it has; null: it is over.</summary>
-    /// <param name="session">Which.</param>
-    /// <param name="now">The present.</param>
-    /// <param name="holdsUntil">The end of this node's lease.</param>
-    /// <param name="lease">How long a new one is.</param>
+    /// <summary>Renews a session's lease. Returns the time until which the client may use its locks, or null if the session has ended.</summary>
+    /// <param name="session">The local session number.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="holdsUntil">The expiry of this node's lease.</param>
+    /// <param name="lease">The duration of a new lease.</param>
     public Instant? Extend(uint session, Instant now, Instant holdsUntil, TimeSpan lease)
     {
         if (!_sessions.TryGetValue(session, out var found) || found.IsRevoked || found.IsOver) return null;
-        if (found.Resumes > 0) return now;   // it does not know yet what it has
+        if (found.Resumes > 0) return now;   // the session is still migrating, and its locks are not known yet
         found.ActsFor(now, holdsUntil);
         var end = holdsUntil > now + lease ? holdsUntil : now + lease;
 
-        // Its clock may run unlike this one for all of that time, which is more than a lease where that has just become shorter; and it may still believe what it was told before.
+        // Apply the drift margin to the whole remaining time, which exceeds one lease if the duration was just shortened. Never move the expiry back, because the client may rely on an earlier response.
         var silentAt = end + ((end - now) / QuorumOptions.ClockMargin);
         if (silentAt > found.SilentAt) found.SilentAt = silentAt;
         if (found.SilentAt < NextDeadline) NextDeadline = found.SilentAt;
@@ -121,17 +122,18 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>
-    /// A new session goes on for one of another node of the view, whose program has left that node for good. It hears what it has, then <see cref="LockNewsKind.Resumed"/>, and may say and act no sooner. False: too much is under way.
+    /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks and then <see cref="LockNewsKind.Resumed"/>,
+    /// and must not send requests or use its locks before that. Returns false if too many operations are in flight.
     /// </summary>
     public bool Resume(uint session, SessionId former, ILockEffects effects)
     {
-        if (Find(session) is not { Locks.Count: 0 } found) return true;   // it is told that it is over, or makes no sense
+        if (Find(session) is not { Locks.Count: 0 } found) return true;   // either the client is notified that the session has ended, or the request is invalid
         found.Resumes = Submit(new LockOperation.Resume(session, former), effects);
-        if (found.Resumes > 0) found.SilentAt = Instant.Never;   // it acts by what the last node told it, which may have had longer leases: its silence counts from when this node answers for it
+        if (found.Resumes > 0) found.SilentAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
         return found.Resumes > 0;
     }
 
-    /// <summary>A session does not want what it waited for when it came from another node. Returns what that was.</summary>
+    /// <summary>Cancels the requests that were still waiting when the session migrated to this node. Returns their request numbers.</summary>
     public IReadOnlyList<ulong> ForgetAskedElsewhere(uint session, ILockEffects effects)
     {
         if (Find(session) is not { } found) return [];
@@ -141,11 +143,11 @@ public sealed partial class LockNode : ILargeTable
         return asked;
     }
 
-    /// <summary>A session asks for locks, at one place of the order. It hears of them by <see cref="ILockEffects.LockNews"/>.</summary>
+    /// <summary>Requests one or more locks at a single log position. The results arrive through <see cref="ILockEffects.LockNews"/>.</summary>
     public LockAnswer Acquire(uint session, IReadOnlyList<LockOperation.Acquire> asked, ILockEffects effects)
     {
-        if (Find(session) is not { } found) return LockAnswer.Taken;   // it is told that it is over
-        if (found.Inherited.Count > 0) asked = [.. asked.Where(one => !found.Inherited.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // it waits for them still, or has them by now
+        if (Find(session) is not { } found) return LockAnswer.Taken;   // the client is notified that the session has ended
+        if (found.Inherited.Count > 0) asked = [.. asked.Where(one => !found.Inherited.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // inherited requests are still queued or already granted
         if (asked.Count == 0) return LockAnswer.Taken;
         if (asked.Any(one => found.Locks.ContainsKey(one.Request))) return LockAnswer.NumberInUse;
         if (_table.Count + asked.Count > LocksMax) return LockAnswer.TableFull;
@@ -158,84 +160,84 @@ public sealed partial class LockNode : ILargeTable
         return LockAnswer.Taken;
     }
 
-    /// <summary>A session wants another mode of a lock that it has; meanwhile it keeps the old one. While it waits it may ask for the old one, and waits no longer.</summary>
+    /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the old mode cancels a pending conversion.</summary>
     public LockAnswer Convert(uint session, LockOperation.Convert asked, ILockEffects effects)
     {
-        if (Find(session) is not { } found) return LockAnswer.Taken;   // it is told that it is over
+        if (Find(session) is not { } found) return LockAnswer.Taken;   // the client is notified that the session has ended
         if (!found.Locks.TryGetValue(asked.Request, out var local) || local.Held is null) return LockAnswer.NotHeld;
         if (local.Asked is not null && (_table.Rules == 0 || local.Held != asked.Mode)) return LockAnswer.Converting;
         return Ask(found, asked.Request, local, asked, effects) ? LockAnswer.Taken : LockAnswer.TooManyUnderWay;
     }
 
-    /// <summary>A session that may only keep a lock says that it uses it.</summary>
+    /// <summary>Reports that a session is using a lock that it may otherwise have been caching.</summary>
     public void Use(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.ContainsKey(request) == true) Say(new LockOperation.Use(session, request), effects);
     }
 
-    /// <summary>A session that may write leaves a value for the next ones. False: too much is under way.</summary>
+    /// <summary>Stores a lock value for later holders. The session must hold a mode that may write it. Returns false if too many operations are in flight.</summary>
     public bool Write(uint session, ulong request, byte[] value, ILockEffects effects) =>
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
-    /// <summary>An operator ends a session of any node. False: too much is under way.</summary>
+    /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
     public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.Rules > 0 ? session.Boot : 0).ToBytes()) > 0;
 
-    /// <summary>A session gives a lock back, or waits no longer. Always taken.</summary>
+    /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.Remove(request) != true) return;
         Say(new LockOperation.Release(session, request), effects, _table.Find(IdOf(session), request) is { Queue.Count: 1 } ? WhoWaits.Nobody : WhoWaits.Anybody);
     }
 
-    /// <summary>No program of another node has or wants this lock, as far as the table knows and one look can tell.</summary>
+    /// <summary>Returns true if a constant-time check shows that no client of another node holds or waits for this lock.</summary>
     private bool IsOnlyOurs(LockQueue? queue) => queue is null || (queue.Count == 1 && queue.Holders.First?.Owner.Id.Node == _self);
 
-    /// <summary>A session is over, and its program acts on nothing any more. Always taken.</summary>
-    /// <param name="session">Which.</param>
-    /// <param name="isLost">The program did not end it: it may have been about to write.</param>
-    /// <param name="effects">Gets what follows.</param>
+    /// <summary>Closes a session whose client no longer uses its locks. This is always accepted.</summary>
+    /// <param name="session">The local session number.</param>
+    /// <param name="isLost">True if the client did not close the session itself. It may have been about to write a lock value.</param>
+    /// <param name="effects">Receives the resulting effects.</param>
     public void Close(uint session, bool isLost, ILockEffects effects)
     {
         if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.Resumes > 0)) Say(new LockOperation.Close(session, isLost && _table.Rules > 0), effects);
     }
 
-    /// <summary>The lease is over, and some session has a lock: its program has lost all, and hears so.</summary>
+    /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>
     public void OnLeaseOver(ILockEffects effects)
     {
         HoldsSomething = false;
-        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsSomething: true, IsOver: false }).ToList())   // who hears of it may end his session at once
+        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsSomething: true, IsOver: false }).ToList())   // copied, because a notified client may close its session immediately
         {
             GiveUp(lost, lost.ActsUntil);
             effects.LockNews(new LockNews(IdOf(session), 0, LockNewsKind.Lost));
         }
     }
 
-    /// <summary>A session has no lock any more. Its program may be on another machine, not hear of it, and have a slow clock: others get what it had when it certainly acts no longer.</summary>
+    /// <summary>Marks a session as having lost its locks. They are released only at <paramref name="actsUntil"/>, because the client may be on another host, miss the notification and have a slow clock.</summary>
     private void GiveUp(Session session, Instant actsUntil)
     {
         (session.IsOver, session.SilentAt) = (true, actsUntil);
         if (actsUntil < NextDeadline) NextDeadline = actsUntil;
     }
 
-    /// <summary>Null: it is over.</summary>
+    /// <summary>Returns a local session, or null if it has ended or lost its locks.</summary>
     private Session? Find(uint session) => _sessions.TryGetValue(session, out var found) && !found.IsOver ? found : null;
 
-    /// <summary>A deadline came. Early or repeated calls do nothing.</summary>
+    /// <summary>Ends the sessions whose leases have expired. Early or repeated calls have no effect.</summary>
     public void OnTick(Instant now, ILockEffects effects)
     {
         if (now >= NextDeadline) EndSilent(now, effects);
     }
 
-    /// <summary>There is something for <see cref="Settle"/>.</summary>
+    /// <summary>True if <see cref="Settle"/> has work to do.</summary>
     public bool HasNews => _compares || _table.News.Count > 0 || _table.Freed.Count > 0 || (IsLive && (_unsaid.Count > 0 || MaySweep));
 
     private bool MaySweep => _isSweeper && _table.IsSweeping && _sweeps < SweepsMax && !_isSuspended;
 
-    /// <summary>Tells what follows from an input.</summary>
-    /// <param name="applied">Operations of this node up to this number are in the table.</param>
-    /// <param name="othersEnd">Until then a program may act by what another node told it before.</param>
-    /// <param name="mayHold">This node's lease lives. Without one nobody could act on a lock that he hears of, and would lose it with the next input: all is told when there is one.</param>
-    /// <param name="effects">Gets what follows.</param>
+    /// <summary>Delivers the events that an input produced, and submits queued operations.</summary>
+    /// <param name="applied">The number of this node's last operation that has been applied to the table.</param>
+    /// <param name="othersEnd">The time until which a client may still rely on a lease from another node.</param>
+    /// <param name="mayHold">True if this node's lease is valid. Without a lease, a client could not use a grant and would lose it on the next input, so events are withheld until there is one.</param>
+    /// <param name="effects">Receives the resulting effects.</param>
     public void Settle(ulong applied, Instant othersEnd, bool mayHold, ILockEffects effects)
     {
         _othersEnd = othersEnd;
@@ -249,11 +251,11 @@ public sealed partial class LockNode : ILargeTable
 
     private void TellSessions(ulong applied, bool mayHold, ILockEffects effects)
     {
-        if (_isSuspended || (_compares && !IsLive)) return;   // the next view may know another table: then all is compared
+        if (_isSuspended || (_compares && !IsLive)) return;   // the next view may have a different table; sessions are reconciled then
         if (!mayHold)
         {
             _compares |= _table.News.Count > 0;
-            foreach (var end in _table.News.Where(static news => news is { Request: 0, What: LockNewsKind.Lost })) Tell(end, effects);   // this is so with any lease
+            foreach (var end in _table.News.Where(static news => news is { Request: 0, What: LockNewsKind.Lost })) Tell(end, effects);   // the end of a session is reported even without a lease
         }
         else if (_compares) Compare(applied, effects);
         else
@@ -267,7 +269,7 @@ public sealed partial class LockNode : ILargeTable
     private static IEnumerable<LockLine> LinesOf(LockQueue queue) => queue.Holders.All.Concat(queue.Waiting.All)
         .Select(entry => new LockLine(queue.Name, entry.Owner.Id, entry.Request, entry.Held, entry.Wanted, entry.Token, entry.Owner.IsLost, entry.Slots, entry.Keeps));
 
-    /// <summary>A session has lost all, and hears so.</summary>
+    /// <summary>Closes a session and notifies its client that all its locks are lost.</summary>
     private void End(uint session, ILockEffects effects)
     {
         Close(session, isLost: true, effects);
@@ -280,16 +282,16 @@ public sealed partial class LockNode : ILargeTable
         NextDeadline = _sessions.Count == 0 ? Instant.Never : _sessions.Values.Min(static session => session.SilentAt);
     }
 
-    /// <summary>Says what nobody may refuse, now or when less is under way.</summary>
+    /// <summary>Submits an operation that must not be dropped, or queues it if too many are in flight.</summary>
     private void Say(LockOperation word, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody)
     {
         if (Submit(word, effects, whoWaits) == 0) _unsaid.Enqueue(word);
     }
 
-    /// <summary>Returns the number of the operation; 0: too much is under way. Nothing overtakes what was not said yet.</summary>
+    /// <summary>Submits an operation and returns its number, or 0 if too many are in flight. Also returns 0 while the backlog is not empty, to preserve order.</summary>
     private ulong Submit(LockOperation operation, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody) => _unsaid.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
 
-    /// <summary>What was given back and not said yet a new view may have given to somebody else since. The question for it may be on its way still, so that <see cref="Compare"/> does not see it.</summary>
+    /// <summary>Marks the queued releases as replays, because a new view may have granted those locks to others since. <see cref="Compare"/> can miss them, because the original acquire may still be in flight.</summary>
     private void SayReleasesAgain()
     {
         for (var left = _unsaid.Count; left > 0; left--)
@@ -299,7 +301,7 @@ public sealed partial class LockNode : ILargeTable
         }
     }
 
-    /// <summary>False: too much is under way.</summary>
+    /// <summary>Submits a request and records it as pending. Returns false if too many operations are in flight.</summary>
     private bool Ask(Session session, ulong request, Local local, LockOperation question, ILockEffects effects)
     {
         var number = Submit(question, effects);
@@ -310,10 +312,10 @@ public sealed partial class LockNode : ILargeTable
     private void Tell(in LockNews news, ILockEffects effects)
     {
         if (news.Session.Node != _self || news.Session.Boot != _boot || !_sessions.TryGetValue(news.Session.Number, out var session)) return;
-        if (session.IsOver && news is not { What: LockNewsKind.Lost, Request: 0 }) return;   // it ends when its time does, or goes on at another node
+        if (session.IsOver && news is not { What: LockNewsKind.Lost, Request: 0 }) return;   // the session ends when its lease expires or when it migrates
         if (news.What == LockNewsKind.Revoked)
         {
-            session.IsRevoked = true;   // it gets no new time, and is over like one that is silent
+            session.IsRevoked = true;   // renewals now fail, so the session expires normally
             return;
         }
 
@@ -326,11 +328,11 @@ public sealed partial class LockNode : ILargeTable
             HoldsSomething = true;
         }
         else if (news.What == LockNewsKind.Lost || (news.What != LockNewsKind.Wanted && local.Held is null)) session.Locks.Remove(news.Request);
-        else if (news.What != LockNewsKind.Wanted) session.Locks[news.Request] = Local.Holding(local.Held!.Value);   // else it was removed
+        else if (news.What != LockNewsKind.Wanted) session.Locks[news.Request] = Local.Holding(local.Held!.Value);   // an entry without a held mode was removed above
         effects.LockNews(news);
     }
 
-    /// <summary>Tells a session what it has from another node.</summary>
+    /// <summary>Completes a migration: reports to the session the locks that it took over from another node.</summary>
     private void GoOn(SessionId id, Session session, ILockEffects effects)
     {
         if (session.Resumes == 0) return;
@@ -353,16 +355,16 @@ public sealed partial class LockNode : ILargeTable
         effects.LockNews(new LockNews(id, 0, LockNewsKind.Resumed));
     }
 
-    /// <summary>What a session has, where it was told something else, and that others want it.</summary>
+    /// <summary>Notifies a session if the mode that it holds differs from the one last reported, and if others are waiting for the lock.</summary>
     private void Say(SessionId id, LockEntry entry, LockMode? told, ILockEffects effects)
     {
         if (entry.Held is not { } held) return;
-        var mayBeGivenUp = _table.MayBeOld && told is { } has && !LockModes.IsWithin(held, has);   // and somebody outside may have got what it left
+        var mayBeGivenUp = _table.MayBeOld && told is { } has && !LockModes.IsWithin(held, has);   // the client may have downgraded, and a node outside the view may have been granted the difference
         if (told != held && !mayBeGivenUp) Tell(new LockNews(id, entry.Request, LockNewsKind.Granted, held, LockModes.KeepsOut(held) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt), effects);
         if (entry.IsAsked) Tell(new LockNews(id, entry.Request, LockNewsKind.Wanted, LockMode.Exclusive), effects);
     }
 
-    /// <summary>After a break: what each session was told against what the table says, which may be an old one. What has gone without an answer is asked for again, and what was given back is given back again.</summary>
+    /// <summary>Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished unanswered are resent, and releases are repeated.</summary>
     private void Compare(ulong applied, ILockEffects effects)
     {
         _compares = false;

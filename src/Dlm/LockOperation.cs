@@ -4,69 +4,69 @@ using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <summary>What changes the table of locks, besides the beginning of a view. The sender speaks for its own sessions.</summary>
-/// <param name="Session">Number of the session at its daemon.</param>
+/// <summary>A replicated operation on the lock table. Apart from view changes, only these operations modify the table. A node sends them on behalf of its own sessions.</summary>
+/// <param name="Session">The session's number within its daemon.</param>
 public abstract record LockOperation(uint Session)
 {
-    /// <summary>Longest name of a lock, bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a lock name, in UTF-8 bytes.</summary>
     public const int NameBytesMax = 255;
 
-    /// <summary>Longest value that a holder leaves for the next one.</summary>
+    /// <summary>The maximum size in bytes of the value that a holder can store in a lock for later holders.</summary>
     public const int ValueBytesMax = 256;
 
-    /// <summary>Locks that may be asked for at once.</summary>
+    /// <summary>The maximum number of locks in one request.</summary>
     public const int TogetherMax = 1000;
 
-    /// <summary>A session asks for a lock.</summary>
-    /// <param name="Session">Number of the session at its daemon.</param>
-    /// <param name="Request">Names the lock from now on; never used twice by a session.</param>
-    /// <param name="Name">1 to 255 bytes.</param>
-    /// <param name="Mode">What for.</param>
-    /// <param name="Waits">False: refused when somebody else uses it, or wants it too.</param>
-    /// <param name="Keeps">Its program may go on holding it without using it, and answers by <see cref="Release"/> or <see cref="Use"/> when others want it.</param>
-    /// <param name="Slots">So many may be exclusive at a time that all say so; from 1 on.</param>
-    /// <param name="FirstOfWork">Another request of the session: whoever has that lock needs this one too, and may be waited for in a circle. 0: none.</param>
+    /// <summary>Requests a lock.</summary>
+    /// <param name="Session">The session's number within its daemon.</param>
+    /// <param name="Request">The number that identifies this lock from now on. A session never reuses a number.</param>
+    /// <param name="Name">The lock name, 1 to 255 bytes.</param>
+    /// <param name="Mode">The requested mode.</param>
+    /// <param name="Waits">False for a try-lock, which is refused if another session uses or waits for the lock.</param>
+    /// <param name="Keeps">True if the client may cache the lock while not using it. When others want it, the client responds with <see cref="Release"/> or <see cref="Use"/>.</param>
+    /// <param name="Slots">The number of exclusive holders allowed at once, at least 1. All of them must request multiple slots.</param>
+    /// <param name="FirstOfWork">An earlier request of the session whose holder also needs this lock; 0 if none. Deadlock detection treats such requests as one work unit.</param>
     public sealed record Acquire(uint Session, ulong Request, string Name, LockMode Mode, bool Waits, bool Keeps = false, ushort Slots = 1, ulong FirstOfWork = 0) : LockOperation(Session);
 
-    /// <summary>A session asks for several locks at one place of the order: two that ask so never wait for each other.</summary>
+    /// <summary>Requests several locks at one log position. Two such requests can never deadlock with each other.</summary>
     public sealed record Together(uint Session, IReadOnlyList<Acquire> Locks) : LockOperation(Session);
 
-    /// <summary>A session wants another mode of a lock that it holds; it keeps the old one meanwhile. Whoever waits and asks for the one that he has waits no longer.</summary>
+    /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the held mode cancels a pending conversion.</summary>
     public sealed record Convert(uint Session, ulong Request, LockMode Mode, bool Waits) : LockOperation(Session);
 
-    /// <summary>A session that may only keep a lock says that it uses it, until it gives it back.</summary>
+    /// <summary>Marks a cached lock as in use until it is released.</summary>
     public sealed record Use(uint Session, ulong Request) : LockOperation(Session);
 
-    /// <summary>A session that may write leaves a value for the next ones.</summary>
+    /// <summary>Stores a lock value for later holders. The session must hold the lock in ProtectedWrite or Exclusive mode.</summary>
     public sealed record Write(uint Session, ulong Request, byte[] Value) : LockOperation(Session);
 
-    /// <summary>A session gives a lock back, or no longer waits for it.</summary>
-    /// <param name="Session">Number of the session at its daemon.</param>
-    /// <param name="Request">Names the lock.</param>
-    /// <param name="Again">It did so before, and only this table does not know. Somebody else may have had the lock since: it is not known to be free.</param>
+    /// <summary>Releases a lock or cancels a waiting request.</summary>
+    /// <param name="Session">The session's number within its daemon.</param>
+    /// <param name="Request">The lock's request number.</param>
+    /// <param name="Again">True if this repeats an earlier release that this table missed. Another session may have acquired the lock since, so the release does not prove that it is free.</param>
     public sealed record Release(uint Session, ulong Request, bool Again = false) : LockOperation(Session);
 
-    /// <summary>A session is over: all that it has is free.</summary>
-    /// <param name="Session">Number of the session at its daemon.</param>
-    /// <param name="IsLost">Its program has not ended it: what it was about to write is in doubt. Only said by rules from 1 on.</param>
+    /// <summary>Ends a session and releases all its locks.</summary>
+    /// <param name="Session">The session's number within its daemon.</param>
+    /// <param name="IsLost">True if the client did not close the session itself, so its lock values are in doubt. Sent from protocol version 1 on.</param>
     public sealed record Close(uint Session, bool IsLost = false) : LockOperation(Session);
 
-    /// <summary>An operator ends a session of any node: it gets no new time there.</summary>
-    /// <param name="Session">Number of the session at its daemon.</param>
-    /// <param name="Node">Of that daemon.</param>
-    /// <param name="Boot">Of that daemon: the next one counts its sessions anew, and this may come late. 0: whichever runs, as the first rules have it.</param>
+    /// <summary>Revokes a session of any node on an operator's request. That node stops renewing the session's lease.</summary>
+    /// <param name="Session">The session's number within its daemon.</param>
+    /// <param name="Node">The session's node.</param>
+    /// <param name="Boot">The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any incarnation, as in protocol version 0.</param>
     public sealed record Revoke(uint Session, NodeId Node, ulong Boot = 0) : LockOperation(Session);
 
-    /// <summary>A program goes on at another node of the view, with all that it has and waits for: first of all that this session says.</summary>
+    /// <summary>Moves all locks and waiting requests of a client from its session on another member to this session. Must be this session's first operation.</summary>
     public sealed record Resume(uint Session, SessionId Former) : LockOperation(Session);
 
-    /// <summary>Says nothing: each operation goes on with what was marked, and where none comes there is this one. By rules from 1 on.</summary>
+    /// <summary>A no-op that advances a sweep. Every operation advances it, so this one ensures progress when there is no other traffic. Used from protocol version 1 on.</summary>
     public sealed record Sweep() : LockOperation(0);
 
-    /// <summary>The work that waits for this lock, the first of several, is looked at: where it waits in a circle, that is broken. By rules from 3 on.</summary>
+    /// <summary>Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Used from protocol version 3 on.</summary>
     public sealed record LookForCircle(uint Session, ulong Request) : LockOperation(Session);
 
-    /// <summary>As it is ordered.</summary>
+    /// <summary>Serializes the operation for the ring.</summary>
     public byte[] ToBytes()
     {
         var writer = new StateWriter();
@@ -74,7 +74,7 @@ public abstract record LockOperation(uint Session)
         return writer.ToArray();
     }
 
-    /// <summary>Null: it makes no sense, at every member alike.</summary>
+    /// <summary>Parses an operation. Returns null if it is malformed, which every member decides in the same way.</summary>
     internal static LockOperation? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
@@ -99,7 +99,7 @@ public abstract record LockOperation(uint Session)
         return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax }) ? operation : null;
     }
 
-    /// <summary>A lock can have this name.</summary>
+    /// <summary>Returns true if the string is a valid lock name.</summary>
     public static bool IsName(string name) => name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= NameBytesMax;
 
     private static void WriteTo(StateWriter writer, LockOperation operation)

@@ -1,6 +1,6 @@
 namespace Membership.Dlm;
 
-/// <summary>Everybody who has, or wants, the lock of one name.</summary>
+/// <summary>The holders and waiters of one named lock.</summary>
 internal sealed class LockQueue(string name)
 {
     private EntryList _holders;
@@ -9,40 +9,40 @@ internal sealed class LockQueue(string name)
 
     public string Name { get; } = name;
 
-    /// <summary>Who holds it. Whoever also wants another mode is in <see cref="Converting"/> too.</summary>
+    /// <summary>The current holders. A holder that waits for a different mode is also in <see cref="Converting"/>.</summary>
     public ref EntryList Holders => ref _holders;
 
-    /// <summary>Who waits and holds nothing, first come first served.</summary>
+    /// <summary>The waiters that hold nothing yet, in FIFO order.</summary>
     public ref EntryList Waiting => ref _waiting;
 
-    /// <summary>Holders that wait for another mode, first come first served, before <see cref="Waiting"/>.</summary>
+    /// <summary>The holders that wait for a different mode, in FIFO order. They are served before <see cref="Waiting"/>.</summary>
     public IReadOnlyCollection<LockEntry> Converting => _converting?.All ?? (IReadOnlyCollection<LockEntry>)[];
 
-    /// <summary>Of those who hold it or wait.</summary>
+    /// <summary>The number of holders and waiters.</summary>
     public int Count { get; set; }
 
-    /// <summary>Nobody has it or wants it.</summary>
+    /// <summary>True if the lock has no holders or waiters.</summary>
     public bool IsEmpty => Count == 0;
 
-    /// <summary>Who gets something next; null: nobody waits.</summary>
+    /// <summary>The next entry to be served; null if none is waiting.</summary>
     public LockEntry? Next => _converting?.First ?? _waiting.First;
 
-    /// <summary>The last era in which somebody gave it back who had had it alone, without a break. While that lasts nobody outside the view has it.</summary>
+    /// <summary>The last era in which a sole exclusive holder released the lock after holding it without interruption. During that era no node outside the view can hold the lock.</summary>
     public ulong GivenBackIn { get; set; }
 
-    /// <summary>What the last holder that was alone left for the next one; it lasts as long as somebody has or wants the lock.</summary>
+    /// <summary>The lock value left by the last writer. It is kept while the lock has a holder or a waiter.</summary>
     public byte[] Value { get; set; } = [];
 
-    /// <summary>A holder was lost who could have changed <see cref="Value"/>.</summary>
+    /// <summary>True if a holder that could have changed <see cref="Value"/> was lost.</summary>
     public bool IsInDoubt { get; set; }
 
-    /// <summary>Somebody waits, or nobody has it and that is worth knowing: the table looks at it again when a view begins or is clear.</summary>
+    /// <summary>True if the lock has waiters, or is kept only to record that it is free. The table re-evaluates such locks when a view starts and when all earlier leases have expired.</summary>
     public bool IsUnsettled { get; set; }
 
-    /// <summary>Some holder waits for a mode that this one keeps him from.</summary>
+    /// <summary>Returns true if holding the given mode blocks a pending conversion.</summary>
     public bool KeepsFromConverting(LockMode held) => _converting?.IsKeptOutBy(held) ?? false;
 
-    /// <summary>Who waits and comes before this one, from the nearest on.</summary>
+    /// <summary>Returns the waiters that are ahead of the given entry, nearest first.</summary>
     public IEnumerable<LockEntry> Before(LockEntry entry)
     {
         if (entry.Held is null)
@@ -56,57 +56,57 @@ internal sealed class LockQueue(string name)
 
     public void Convert(LockEntry entry) => (_converting ??= new ConvertingHolders()).Add(entry);
 
-    /// <summary>It has what it wanted, or wants it no more.</summary>
+    /// <summary>Removes an entry from the conversion queue after its conversion was granted or cancelled.</summary>
     public void EndConverting(LockEntry entry)
     {
         _converting?.Remove(entry);
         if (_converting?.First is null) _converting = null;
     }
 
-    /// <summary>All others that hold it let this one have a mode.</summary>
-    /// <param name="entry">Who wants it.</param>
-    /// <param name="mode">What for.</param>
-    /// <param name="steps">Counts whom it looked at.</param>
-    /// <param name="passesKept">As if those had given it back who may only keep it.</param>
+    /// <summary>Returns true if no other holder conflicts with granting the mode to the entry.</summary>
+    /// <param name="entry">The requesting entry.</param>
+    /// <param name="mode">The requested mode.</param>
+    /// <param name="steps">Incremented for each holder visited.</param>
+    /// <param name="passesKept">True to treat cached locks as released.</param>
     public bool IsFreeFor(LockEntry entry, LockMode mode, ref long steps, bool passesKept = false)
     {
-        var slots = entry.Held is null ? entry.Slots : 1;   // another mode is wanted alone
+        var slots = entry.Held is null ? entry.Slots : 1;   // a conversion cannot share slots
         var beside = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
-            if (holder == entry || LockModes.GoTogether(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders hold
+            if (holder == entry || LockModes.GoTogether(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders have Held set
             if (holder.Slots == 1 || ++beside >= slots) return false;
         }
 
         return true;
     }
 
-    /// <summary>Somebody who is in the view has it in a way that shows that nobody outside has what a certain grant would disturb.</summary>
+    /// <summary>Returns true if a holder inside the view has a mode that rules out any conflicting holder outside the view. See <see cref="LockModes.KeepsOut"/>.</summary>
     public bool IsVouchedFor(LockEntry entry, LockMode mode, ref long steps)
     {
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
 
-            // Of himself he knows only that he gets no more than he has.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.KeepsOut(holder.Held!.Value) && (holder != entry || LockModes.IsWithin(mode, holder.Held.Value))) return true;   // holders hold
+            // The entry's own hold is proof only for a mode that is no stronger than the one it has.
+            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.KeepsOut(holder.Held!.Value) && (holder != entry || LockModes.IsWithin(mode, holder.Held.Value))) return true;   // holders have Held set
         }
 
         return false;
     }
 
-    /// <summary>Ordinal, and so the same everywhere.</summary>
+    /// <summary>Orders locks by ordinal name comparison, which is the same on every node.</summary>
     public sealed class ByName : IComparer<LockQueue>
     {
         public int Compare(LockQueue? x, LockQueue? y) => string.CompareOrdinal(x?.Name, y?.Name);
     }
 }
 
-/// <summary>Entries in an order, each in one such list at a time. It costs a name that one program has, and nobody wants, next to nothing.</summary>
+/// <summary>An intrusive doubly linked list of lock entries. An entry is in one list at a time. The list allocates nothing, which keeps uncontended locks small.</summary>
 internal struct EntryList
 {
-    /// <summary>Its <see cref="LockEntry.Previous"/> is the last one.</summary>
+    /// <summary>The first entry. Its <see cref="LockEntry.Previous"/> points to the last entry.</summary>
     public LockEntry? First { get; private set; }
 
     public readonly IEnumerable<LockEntry> All
@@ -117,12 +117,12 @@ internal struct EntryList
         }
     }
 
-    /// <summary>Those before one of the list, from the nearest on.</summary>
+    /// <summary>Returns the entries ahead of the given one, nearest first. The entry must be in this list.</summary>
     public readonly IEnumerable<LockEntry> Before(LockEntry entry)
     {
         while (entry != First)
         {
-            entry = entry.Previous!;   // it is in the list
+            entry = entry.Previous!;   // entries in a list have Previous set
             yield return entry;
         }
     }
@@ -131,7 +131,7 @@ internal struct EntryList
     {
         entry.Next = null;
         if (First is null) First = entry;
-        else (entry.Previous, First.Previous!.Next) = (First.Previous, entry);   // the first one has the last
+        else (entry.Previous, First.Previous!.Next) = (First.Previous, entry);   // First.Previous is the last entry
         First.Previous = entry;
     }
 
@@ -144,18 +144,18 @@ internal struct EntryList
     public void Remove(LockEntry entry)
     {
         if (entry == First) First = entry.Next;
-        else entry.Previous!.Next = entry.Next;   // it is in the list
+        else entry.Previous!.Next = entry.Next;   // entries in a list have Previous set
         if ((entry.Next ?? First) is { } hasPrevious) hasPrevious.Previous = entry.Previous;
         (entry.Previous, entry.Next) = (null, null);
     }
 }
 
-/// <summary>Holders that wait for another mode, in their order. There are few, and most names have none.</summary>
+/// <summary>The FIFO queue of holders that wait for a different mode. It is usually short, and most locks have none.</summary>
 internal sealed class ConvertingHolders
 {
     private readonly LinkedList<LockEntry> _inOrder = [];
     private readonly Dictionary<LockEntry, LinkedListNode<LockEntry>> _places = [];
-    private readonly int[] _wanted = new int[Enum.GetValues<LockMode>().Length];   // so many want each mode
+    private readonly int[] _wanted = new int[Enum.GetValues<LockMode>().Length];   // the number of conversions waiting for each mode
 
     public LockEntry? First => _inOrder.First?.Value;
 
@@ -171,7 +171,7 @@ internal sealed class ConvertingHolders
         return false;
     }
 
-    /// <summary>Those before one, from the nearest on; all before one who is not here.</summary>
+    /// <summary>Returns the entries ahead of the given one, nearest first. Returns all entries if the given one is not converting.</summary>
     public IEnumerable<LockEntry> Before(LockEntry entry)
     {
         var place = _places.TryGetValue(entry, out var own) ? own.Previous : _inOrder.Last;
@@ -181,13 +181,13 @@ internal sealed class ConvertingHolders
     public void Add(LockEntry entry)
     {
         _places.Add(entry, _inOrder.AddLast(entry));
-        _wanted[(int)entry.Wanted!.Value]++;   // it waits
+        _wanted[(int)entry.Wanted!.Value]++;   // a converting entry has Wanted set
     }
 
     public void Remove(LockEntry entry)
     {
         if (!_places.Remove(entry, out var place)) return;
         _inOrder.Remove(place);
-        _wanted[(int)entry.Wanted!.Value]--;   // until now
+        _wanted[(int)entry.Wanted!.Value]--;   // Wanted is cleared only after this call
     }
 }

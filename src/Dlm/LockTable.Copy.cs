@@ -4,23 +4,23 @@ using Membership.Quorum;
 namespace Membership.Dlm;
 
 /// <content>
-/// How the table gets to a member that needs it: written piece by piece as it was at one place, while it goes on changing. What changes before its turn is written first.
-/// A piece is a list of places at names, each on its own, so that it may end anywhere.
+/// Snapshot transfer to a member that needs the table. The snapshot shows the table at one log position, but is written in chunks while the table keeps changing.
+/// A lock that is about to change before its turn is written first (copy-on-write). A chunk is a list of self-contained entries, so it can end after any entry.
 /// </content>
 internal sealed partial class LockTable
 {
-    private readonly Queue<byte[]> _written = new();                                 // and not sent yet
-    private readonly HashSet<string> _early = new(StringComparer.Ordinal);           // names written before their turn, or new since
-    private string? _writtenUpTo;                                                    // null: nobody needs a copy
+    private readonly Queue<byte[]> _written = new();                                 // serialized entries that are not sent yet
+    private readonly HashSet<string> _early = new(StringComparer.Ordinal);           // locks written ahead of their turn, or created after the snapshot began
+    private string? _writtenUpTo;                                                    // null if no snapshot is in progress
     private LockQueue? _read;
-    private readonly Dictionary<SessionId, LockOwner> _endedThere = [];              // as a copy has them
+    private readonly Dictionary<SessionId, LockOwner> _endedThere = [];              // ended sessions read from a snapshot
     private uint _copyRules;
     private int _copies;
 
-    /// <summary>Tells this state from another one; the same for the same state.</summary>
+    /// <summary>An order-independent hash of the table, used to detect replicas that differ.</summary>
     public ulong Digest => _owners.Values.Concat(_ended).SelectMany(static owner => owner.Locks.Values).Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
 
-    /// <summary>The table as it is now will be asked for.</summary>
+    /// <summary>Starts a snapshot of the table's current state.</summary>
     public void BeginCopy()
     {
         EndCopy();
@@ -28,7 +28,7 @@ internal sealed partial class LockTable
         _copies++;
     }
 
-    /// <summary>Nobody needs it any more.</summary>
+    /// <summary>Ends the snapshot in progress and frees its buffers.</summary>
     public void EndCopy()
     {
         _writtenUpTo = null;
@@ -36,11 +36,11 @@ internal sealed partial class LockTable
         _early.Clear();
     }
 
-    /// <summary>Writes the next piece, of about so many bytes. True: there is no more.</summary>
+    /// <summary>Writes the next snapshot chunk, of about the given size in bytes. Returns true if it was the last.</summary>
     public bool WritePiece(StateWriter writer, int bytes)
     {
         if (IsFilled(writer, bytes)) return false;
-        foreach (var next in After(_writtenUpTo!))   // a copy was begun
+        foreach (var next in After(_writtenUpTo!))   // a snapshot is in progress
         {
             if (!_early.Remove(next.Name)) WriteAll(next);
             _writtenUpTo = next.Name;
@@ -51,7 +51,7 @@ internal sealed partial class LockTable
         return true;
     }
 
-    /// <summary>Takes a piece into a table that has nothing but earlier ones. Senseless bytes: the reader has failed.</summary>
+    /// <summary>Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.</summary>
     public void ReadPiece(ref StateReader reader)
     {
         while (!reader.HasFailed && !reader.IsComplete)
@@ -62,7 +62,7 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>Called before a name changes.</summary>
+    /// <summary>Writes a lock to the snapshot in progress if it has not been written yet. Call this before changing the lock.</summary>
     private void Remember(LockQueue queue)
     {
         if (_writtenUpTo is not null && string.CompareOrdinal(queue.Name, _writtenUpTo) > 0 && _early.Add(queue.Name)) WriteAll(queue);
@@ -72,7 +72,7 @@ internal sealed partial class LockTable
     {
         var isFirst = true;
 
-        // Those who convert come in the order in which they wait.
+        // Write converting holders in their queue order, so that the receiver rebuilds the same queue.
         foreach (var entry in queue.Holders.All.Where(static entry => entry.Wanted is null).Concat(queue.Converting).Concat(queue.Waiting.All))
         {
             var writer = new StateWriter();
@@ -146,14 +146,14 @@ internal sealed partial class LockTable
         return writer.Length >= bytes;
     }
 
-    /// <summary>Of all that may change while a request lives.</summary>
+    /// <summary>Hashes the fields of an entry that can change during its lifetime.</summary>
     private static ulong DigestOf(LockEntry entry)
     {
         var (held, wanted) = (entry.Held is { } has ? (ulong)has + 1 : 0, entry.Wanted is { } wants ? (ulong)wants + 1 : 0);
         var sum = entry.Request;
         foreach (var part in (ReadOnlySpan<ulong>)[entry.Owner.Id.Boot, entry.Owner.Id.Number, entry.Token, held, wanted, entry.Slots, entry.Keeps ? 1UL : 0, entry.Queue.IsInDoubt ? 1UL : 0]) sum = Mix(sum, part);
         foreach (var part in entry.Queue.Value) sum = Mix(sum, part);
-        if (entry.Owner.HasEnded) sum = Mix(sum, entry.Owner.IsInOrder ? 2UL : 1);   // never by the first rules
+        if (entry.Owner.HasEnded) sum = Mix(sum, entry.Owner.IsInOrder ? 2UL : 1);   // never true in protocol version 0
         return sum;
     }
 

@@ -4,27 +4,28 @@ using Membership.Replication;
 namespace Membership.Dlm;
 
 /// <content>
-/// What is ordered while a view breaks up, by rules from 1 on. It changes the table as all else does, for some member may have heard it before that, and told a program. What none of them has heard so a node outside may not
-/// know: where that goes on by itself it gives the same away by a table that still says that nobody else has anything. There it is taken back, and nobody was told of it.
+/// Rolls back grants that were ordered during a view change (protocol version 1 and later). Such operations are applied normally, because some member may have delivered them in the regular view and notified a client.
+/// If no member did, a departed node may not know of them. If that node continues alone, it can grant the same lock from its older table.
+/// Those grants are therefore rolled back, which is safe because no client was notified of them.
 /// </content>
 internal sealed partial class LockTable
 {
     private readonly List<LastWord> _lastWords = [];
-    private bool _isEnding;   // the view
+    private bool _isEnding;   // a view change is in progress
 
-    /// <summary>Something that a session got.</summary>
-    /// <param name="Place">Where.</param>
-    /// <param name="Owner">Whose session.</param>
-    /// <param name="Giver">Who else may give it to somebody, by not knowing this word; default: whoever is outside.</param>
-    /// <param name="TakeBack">How.</param>
+    /// <summary>An undo record for a grant or a session migration that was applied during a view change.</summary>
+    /// <param name="Place">The log position of the operation.</param>
+    /// <param name="Owner">The session that received the locks.</param>
+    /// <param name="Giver">The node that could grant the same locks again if it missed the operation; default means any node outside the view.</param>
+    /// <param name="TakeBack">Undoes the operation.</param>
     private readonly record struct LastWord(Place Place, LockOwner Owner, NodeId Giver, Action TakeBack);
 
-    /// <summary>The view breaks up.</summary>
+    /// <summary>Starts recording undo information, because the view is ending.</summary>
     public void Suspend() => _isEnding = Rules > 0;
 
-    /// <summary>Sessions of the next view lose what they got after a place, as if it had not been ordered. What others got may be known to their nodes.</summary>
-    /// <param name="place">Up to here some member heard the order as part of the view.</param>
-    /// <param name="members">Of the next view, each with its boot.</param>
+    /// <summary>Rolls back what the sessions of the next view's members received after a log position. Grants to other sessions stay, because their nodes may have reported them.</summary>
+    /// <param name="place">The last position that any member delivered in the regular view.</param>
+    /// <param name="members">The members of the next view, with their incarnations.</param>
     public void TakeBackAfter(Place place, IReadOnlyDictionary<NodeId, ulong> members)
     {
         for (var last = _lastWords.Count - 1; last >= 0 && _lastWords[last].Place.IsAfter(place); last--)
@@ -42,7 +43,7 @@ internal sealed partial class LockTable
         _lastWords.Clear();
     }
 
-    /// <summary>Called before a session gets a lock, or another mode of it.</summary>
+    /// <summary>Records how to undo a grant or conversion. Call this before the entry changes.</summary>
     private void NoteLastWord(LockEntry entry)
     {
         if (!_isEnding) return;
@@ -50,7 +51,7 @@ internal sealed partial class LockTable
         _lastWords.Add(new LastWord(_place, entry.Owner, default, () => TakeBack(entry, held, slots, token)));
     }
 
-    /// <summary>Called when a session got all that one of another node had.</summary>
+    /// <summary>Records how to undo a migration, after a session has taken over the locks of a session of another node.</summary>
     private void NoteLastWord(LockOwner owner, SessionId former)
     {
         if (_isEnding) _lastWords.Add(new LastWord(_place, owner, former.Node, () => TakeBack(owner)));
@@ -58,7 +59,7 @@ internal sealed partial class LockTable
 
     private void TakeBack(LockEntry entry, LockMode? held, ushort slots, ulong token)
     {
-        if (entry.Owner.Locks.GetValueOrDefault(entry.Request) != entry) return;   // it was given back since
+        if (entry.Owner.Locks.GetValueOrDefault(entry.Request) != entry) return;   // the lock has been released since
         var mode = entry.Held;
         StopWaiting(entry);
         (entry.Held, entry.Slots, entry.Token) = (held, slots, token);
@@ -69,14 +70,14 @@ internal sealed partial class LockTable
             Want(entry, mode);
         }
 
-        Note(entry.Queue, isUnsettled: true);   // who wanted another mode asks again
+        Note(entry.Queue, isUnsettled: true);   // a session whose conversion was undone resends it
     }
 
-    /// <summary>The other node may find the program silent, and give away what it has. Here nobody speaks for that any more: it stays as it is until the view is clear.</summary>
+    /// <summary>Undoes a migration. The previous node may expire the session and reassign its locks, so the session is orphaned here. Its locks stay blocked until all earlier leases have expired.</summary>
     private void TakeBack(LockOwner owner)
     {
         _owners.Remove(owner.Id);
-        owner.Id = owner.Id with { Boot = ~owner.Id.Boot };   // of no daemon
+        owner.Id = owner.Id with { Boot = ~owner.Id.Boot };   // an incarnation that matches no daemon
         _owners[owner.Id] = owner;
     }
 }

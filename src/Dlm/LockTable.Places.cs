@@ -1,6 +1,6 @@
 namespace Membership.Dlm;
 
-/// <content>Who comes to a name, what he wants there, and how he leaves it.</content>
+/// <content>Adds, updates and removes lock entries, and keeps the table's counters consistent.</content>
 internal sealed partial class LockTable
 {
     private void Add(LockEntry entry)
@@ -42,13 +42,13 @@ internal sealed partial class LockTable
         entry.Wanted = mode;
     }
 
-    /// <summary>A session has nothing any more. Its names are settled when all that ends at this place has ended: who gets them must not depend on who is looked at first.</summary>
+    /// <summary>Removes all entries of a session. Waiters are served only after every session that ends at this log position is removed, so that grants do not depend on iteration order.</summary>
     private void End(LockOwner owner, bool isInOrder = false)
     {
         foreach (var entry in owner.Locks.Values.ToList()) End(entry, isInOrder);
     }
 
-    /// <summary>As <see cref="End(LockOwner, bool)"/>, for all that a session has. Others may have had it meanwhile, and have it still.</summary>
+    /// <summary>Like <see cref="End(LockOwner, bool)"/>, but removes only held locks. They are not marked as free, because another session may have acquired them and may still hold them.</summary>
     private void EndHeld(LockOwner owner)
     {
         foreach (var entry in owner.Locks.Values.Where(static entry => entry.Held is not null).ToList()) End(entry, isInOrder: false, isKnownToBeFree: false);
@@ -62,13 +62,13 @@ internal sealed partial class LockTable
         Note(entry.Queue, isUnsettled: true);
     }
 
-    /// <summary>Somebody could have changed the value, and nobody knows. By the first rules a value that was never written is not in doubt.</summary>
+    /// <summary>Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.</summary>
     private void Doubt(LockEntry entry)
     {
         if (entry.Held is LockMode.ProtectedWrite or LockMode.Exclusive && (Rules > 0 || entry.Queue.Value.Length > 0)) entry.Queue.IsInDoubt = true;
     }
 
-    /// <summary>As <see cref="End(LockOwner, bool)"/>, for all that a session has not got yet.</summary>
+    /// <summary>Like <see cref="End(LockOwner, bool)"/>, but cancels only waiting requests and conversions.</summary>
     private void EndWaiting(LockOwner owner)
     {
         foreach (var entry in owner.Locks.Values.Where(static entry => entry.Wanted is not null).ToList()) EndWaiting(entry);

@@ -4,26 +4,27 @@ using Membership.Replication;
 namespace Membership.Dlm;
 
 /// <content>
-/// What ends much at once, by rules from 1 on: a session with many locks, a lost node, the word that nobody outside holds anything. It is marked in one step, and each later one sweeps so many names, in their order and so the
-/// same at all members. What is marked and not swept yet counts as held. Where few are concerned nothing is marked: all ends, and is given to others, at once.
+/// Spreads bulk releases over several operations (protocol version 1 and later). They occur when a large session ends, when a node fails, or when all earlier leases expire.
+/// One step marks the sessions. Each later operation sweeps a fixed number of locks in name order, so all members do the same work. A marked lock counts as held until it is swept.
+/// Small releases are not marked: they are applied, and their waiters served, immediately.
 /// </content>
 internal sealed partial class LockTable
 {
     private const int NamesTold = 3;
 
-    private readonly HashSet<LockOwner> _ended = [];   // sessions of which something is left to sweep
-    private string? _sweptUpTo;                        // null: nothing is marked
-    private bool _sweepsAgain;                         // something was marked behind that name
+    private readonly HashSet<LockOwner> _ended = [];   // ended sessions that still have entries to sweep
+    private string? _sweptUpTo;                        // the last name swept; null if no sweep is in progress
+    private bool _sweepsAgain;                         // more was marked during the sweep, so another pass is needed
     private int _grantsLeft;
     private int _waits;
 
-    /// <summary>So many locks may end, or be given, in one step.</summary>
+    /// <summary>The maximum number of locks released or granted in one step.</summary>
     public int AtOnceMax { get; init; } = 10_000;
 
-    /// <summary>Names that each operation sweeps.</summary>
+    /// <summary>The number of lock names that each operation sweeps.</summary>
     public int NamesInSweep { get; init; } = 1000;
 
-    /// <summary>Something is marked: the next operations go on with it, whatever they say.</summary>
+    /// <summary>True while a sweep is in progress. Every operation advances it, whatever its kind.</summary>
     public bool IsSweeping => _sweptUpTo is not null;
 
     private void BeginSweep()
@@ -40,7 +41,7 @@ internal sealed partial class LockTable
         foreach (var queue in After(_sweptUpTo))
         {
             names.Add(queue);
-            if (!queue.IsEmpty && ++count == NamesInSweep) break;   // one without anybody is not in a copy of this table
+            if (!queue.IsEmpty && ++count == NamesInSweep) break;   // empty queues are not in snapshots, so counting them would make replicas diverge
         }
 
         (_sweptUpTo, _sweepsAgain) = count == NamesInSweep ? (names[^1].Name, _sweepsAgain) : (_sweepsAgain ? "" : null, false);
@@ -59,17 +60,17 @@ internal sealed partial class LockTable
         Settle(queue);
     }
 
-    /// <summary>A session has nothing any more: now, or when it is swept. Its names are settled later.</summary>
+    /// <summary>Marks a session as ended. The sweep later removes its entries and serves their waiters.</summary>
     private void Mark(LockOwner owner, bool isInOrder)
     {
         owner.Remember(_copies);
         (owner.HasEnded, owner.IsInOrder) = (true, isInOrder);
-        _owners.Remove(owner.Id);   // a program that comes back with this session begins anew
+        _owners.Remove(owner.Id);   // a client that reuses this session id starts with no locks
         _ended.Add(owner);
         BeginSweep();
     }
 
-    /// <summary>Sessions have nothing any more, or wait for nothing. Whether they are few is the same at all members.</summary>
+    /// <summary>Removes the sessions that have ended and cancels the waiting requests of the others. Large batches are deferred to a sweep, by a threshold that all members evaluate identically.</summary>
     private void EndAll(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
     {
         var isMuch = Rules > 0 && owners.Sum(static owner => (long)owner.Locks.Count) > AtOnceMax;
@@ -91,7 +92,7 @@ internal sealed partial class LockTable
         if (count > 0) Freed.Add(new FreedLocks(node, count, [.. held.Take(NamesTold)]));
     }
 
-    /// <summary>Looks at each name that somebody waits for.</summary>
+    /// <summary>Re-evaluates every lock that has waiters, or starts a sweep if there are too many.</summary>
     private void SettleAll()
     {
         if (Rules > 0 && _waits > AtOnceMax) BeginSweep();

@@ -4,10 +4,11 @@ using Membership.Replication;
 
 namespace Membership.Dlm;
 
-/// <summary>All locks as every member of the primary view knows them.</summary>
+/// <summary>The replicated lock table, identical on every member of the primary view.</summary>
 /// <remarks>
-/// Invariant DLM-1: whoever holds a name holds it in modes that go together. A new holder comes only where nobody outside the view can have the name: the view is clear, or somebody in it has or had it in a way that
-/// keeps all others out. What happens is said once, in the order in which it happens, for every session; each node tells its own. How the table gets to a member that needs it: LockTable.Copy.cs.
+/// Invariant DLM-1: all holders of a lock have compatible modes. A lock is granted only if no node outside the view can hold it in a conflicting mode. Either all earlier leases have expired,
+/// or a member holds or has just released the lock in a mode that rules this out. The table emits each event once, in order, for all sessions; each node delivers those of its own sessions.
+/// See LockTable.Snapshot.cs for the transfer to a new member.
 /// </remarks>
 internal sealed partial class LockTable
 {
@@ -18,28 +19,29 @@ internal sealed partial class LockTable
     private readonly SortedDictionary<NodeId, ulong> _boots = [];
 
     private Place _place;
-    private ulong _viewBegan;   // its era: another one may begin within a view, which lets nobody in or out
+    private ulong _viewBegan;   // the view's first era; later eras within the view do not change the membership
     private bool _isParted;
     private long _steps;
 
-    /// <summary>Number of the rules by which it decides, at all members alike. 0: as the first daemons with locks do.</summary>
+    /// <summary>The cluster protocol version that governs the table's decisions, the same on all members. 0 is the behaviour of the first release with locks.</summary>
     public uint Rules
     {
         get;
         set => field = _circles.Rules = value;
     }
 
-    /// <summary>What sessions have to hear; whoever reads it empties it.</summary>
+    /// <summary>The events to deliver to sessions. The reader clears the list.</summary>
     public List<LockNews> News { get; } = [];
 
-    /// <summary>Who has lost locks with his daemon since somebody read this.</summary>
+    /// <summary>The locks released because of daemon failures since the reader last cleared the list.</summary>
     public List<FreedLocks> Freed { get; } = [];
 
-    /// <summary>Nobody outside the view holds anything.</summary>
+    /// <summary>True if all earlier leases have expired, so no node outside the view holds a lock.</summary>
     public bool IsClear { get; private set; }
 
     /// <summary>
-    /// Some of what it says that members have may have been given back in a history that it does not know, and to somebody who is outside now. Until the view is clear no holder shows that nobody outside has his lock.
+    /// True if the table may be stale: a member may have released a lock in operations that the table missed, and a node now outside the view may have acquired it.
+    /// Until all earlier leases have expired, a holder inside the view then proves nothing about holders outside it.
     /// </summary>
     public bool MayBeOld { get; private set; }
 
@@ -47,37 +49,37 @@ internal sealed partial class LockTable
 
     public bool IsEmpty => _queues.Count == 0;
 
-    /// <summary>Places of sessions at names.</summary>
+    /// <summary>The total number of entries, both holders and waiters.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Of these, so many wait for something.</summary>
+    /// <summary>The number of entries that wait for a grant or a conversion.</summary>
     public int Waits => _waits;
 
-    /// <summary>So often the table has looked at somebody's place at a name, or changed it.</summary>
+    /// <summary>The number of times that the table has visited or changed an entry, as a measure of cost.</summary>
     public long Steps => _steps + _circles.Steps;
 
-    /// <summary>Names after this one, ascending.</summary>
+    /// <summary>Returns the locks whose names sort after the given one, in ascending order.</summary>
     public IEnumerable<LockQueue> After(string name) =>
         _queues.Max is { } last && string.CompareOrdinal(name, last.Name) < 0 ? _queues.GetViewBetween(new LockQueue(name), last).Where(queue => queue.Name != name) : [];
 
     public LockQueue? Find(string name) => _queues.TryGetValue(new LockQueue(name), out var queue) ? queue : null;
 
-    /// <summary>The lock that a session named so; null: there is none any more, or not yet.</summary>
+    /// <summary>Returns a session's entry with the given request number, or null if there is none.</summary>
     public LockEntry? Find(SessionId session, ulong request) => _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;
 
-    /// <summary>An operator has ended this session.</summary>
+    /// <summary>Returns true if an operator has revoked the session.</summary>
     public bool IsRevoked(SessionId session) => _owners.TryGetValue(session, out var owner) && owner.IsRevoked;
 
-    /// <summary>All that a session has or waits for, in no order.</summary>
+    /// <summary>Returns all entries that a session holds or waits for, in no particular order.</summary>
     public IEnumerable<LockEntry> LocksOf(SessionId session) => _owners.TryGetValue(session, out var owner) ? owner.Locks.Values : [];
 
-    /// <summary>A primary view begins.</summary>
-    /// <param name="place">Where.</param>
-    /// <param name="members">Each with its boot.</param>
-    /// <param name="sessions">Those that their nodes speak for: what they have was theirs without a break.</param>
-    /// <param name="interrupted">As these, but the lease of their node was over meanwhile: they wait still, and have nothing.</param>
-    /// <param name="isClear">Nobody outside the view holds anything.</param>
-    /// <param name="outOfStep">Members that may know more of their own sessions than this table does.</param>
+    /// <summary>Starts a primary view, and releases the locks of sessions that are known to have ended.</summary>
+    /// <param name="place">The log position at which the view starts.</param>
+    /// <param name="members">The members, with their incarnations.</param>
+    /// <param name="sessions">The sessions that members report as live. They have held their locks without interruption.</param>
+    /// <param name="interrupted">The live sessions whose node's lease expired in between. They keep their waiting requests but lose their held locks.</param>
+    /// <param name="isClear">True if all earlier leases have expired, so no node outside the view holds a lock.</param>
+    /// <param name="outOfStep">The members that may have newer state for their own sessions than this table has.</param>
     public void BeginView(Place place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear, IReadOnlySet<NodeId> outOfStep)
     {
         BeginStep(place);
@@ -89,15 +91,15 @@ internal sealed partial class LockTable
         foreach (var (node, boot) in members) _boots[node] = boot;
         foreach (var owner in _owners.Values) owner.IsLost = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
         MayBeOld = Rules >= QuorumOptions.ThirdRules && !isClear && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.Held is not null));
-        foreach (var owner in _ended) owner.IsLost = true;   // nobody knows who has had it since
+        foreach (var owner in _ended) owner.IsLost = true;   // another session may have held these locks since
         foreach (var owner in _owners.Values.Where(owner => interrupted.Contains(owner.Id)).ToList()) EndHeld(owner);
 
-        // Who is here and does not speak for it knows that its time has ended. Of all others nobody knows: what they have stays with them until the view is clear.
+        // If a member no longer reports one of its sessions, that session's lease has expired. Sessions of other daemons keep their locks until all earlier leases have expired.
         EndAll([.. _owners.Values.Where(static owner => owner.IsLost)], owner => isClear || (_boots.TryGetValue(owner.Id.Node, out var boot) && boot == owner.Id.Boot));
         SettleAll();
     }
 
-    /// <summary>From here on nobody outside the view holds anything.</summary>
+    /// <summary>Handles the expiry of all earlier leases: releases the locks of lost sessions and serves the waiters.</summary>
     public void Cleared(Place place)
     {
         BeginStep(place);
@@ -106,7 +108,7 @@ internal sealed partial class LockTable
         SettleAll();
     }
 
-    /// <summary>A node outside may hold something for as long as it is away.</summary>
+    /// <summary>Records that a node outside the view may hold locks for as long as it stays away. Try-locks are then refused instead of waiting for its lease to expire.</summary>
     public void Parted(Place place)
     {
         BeginStep(place);
@@ -118,7 +120,7 @@ internal sealed partial class LockTable
     {
         BeginStep(place);
         Sweep();
-        if (!_boots.TryGetValue(sender, out var boot)) return;   // it has gone meanwhile, and all that it had with it
+        if (!_boots.TryGetValue(sender, out var boot)) return;   // the sender has left the view, and its sessions with it
         var session = new SessionId(sender, boot, operation.Session);
         _circles.Forget();
         switch (operation)
@@ -141,7 +143,7 @@ internal sealed partial class LockTable
                 break;
             case LockOperation.Revoke revoke when _boots.TryGetValue(revoke.Node, out var itsBoot) && (revoke.Boot == 0 || revoke.Boot == itsBoot): Revoke(new SessionId(revoke.Node, itsBoot, revoke.Session)); break;
             case LockOperation.Resume resume: Resume(session, resume.Former); break;
-            default: break;   // about something that has ended meanwhile
+            default: break;   // the operation refers to a lock or session that has ended
         }
     }
 
@@ -170,8 +172,8 @@ internal sealed partial class LockTable
     }
 
     /// <summary>
-    /// A program goes on at another node with what it has here. Only while the old one is a member: what that gives to others it gives in this order. Of a node outside nobody knows: it may be on the side that has the votes still, find
-    /// the program silent, and give its locks away.
+    /// Migrates a client's locks to its new session on another node. The old node must still be a member, because then any release that it makes goes through the same total order.
+    /// A node outside the view might be in a partition that still has quorum, expire the session and reassign its locks.
     /// </summary>
     private void Resume(SessionId session, SessionId former)
     {
@@ -199,17 +201,17 @@ internal sealed partial class LockTable
         var entry = new LockEntry(queue, owner, asked.Request) { Wanted = asked.Mode, Keeps = asked.Keeps, IsTrying = !asked.Waits, Slots = asked.Slots, FirstOfWork = asked.FirstOfWork };
         Add(entry);
         if (!asked.Waits && !isFirst && !MayTryBehindOthers(entry)) Refuse(entry, LockNewsKind.Busy);
-        else if (!asked.Waits) _circles.Forget();   // it may still wait for an answer, and was not asked for
-        else if ((Rules == 0 || !isFirst || !MayHave(entry, asked.Mode)) && _circles.Of(entry) is { } circle) Refuse(entry, LockNewsKind.Deadlock, circle.Words);   // who gets it at once waits for nobody
+        else if (!asked.Waits) _circles.Forget();   // a try-lock may wait without having been searched, which invalidates the cache
+        else if ((Rules == 0 || !isFirst || !MayHave(entry, asked.Mode)) && _circles.Of(entry) is { } circle) Refuse(entry, LockNewsKind.Deadlock, circle.Words);   // an immediate grant cannot deadlock
         Settle(queue);
     }
 
-    /// <summary>All before it only try, and for the same that it wants itself and could have beside them: they are no reason to say that somebody has the lock.</summary>
+    /// <summary>Returns true if all earlier waiters are try-locks for the same shareable mode. They are no reason to refuse this try-lock as busy.</summary>
     private bool MayTryBehindOthers(LockEntry entry)
     {
         if (Rules == 0 || entry.Queue.Converting.Count > 0) return false;
-        var last = entry.Previous!;   // it is not the first one, and the last one is like all before it
-        var (mode, isShared) = (entry.Wanted!.Value, entry.Slots > 1 || LockModes.GoTogether(entry.Wanted.Value, entry.Wanted.Value));   // who tries wants something
+        var last = entry.Previous!;   // the entry is not first, and its predecessor passed the same check
+        var (mode, isShared) = (entry.Wanted!.Value, entry.Slots > 1 || LockModes.GoTogether(entry.Wanted.Value, entry.Wanted.Value));   // a try-lock has Wanted set
         return isShared && last.IsTrying && (last.Wanted, last.Slots) == (mode, entry.Slots) && IsUndecided(entry);
     }
 
@@ -218,8 +220,8 @@ internal sealed partial class LockTable
         var queue = entry.Queue;
         Remember(queue);
 
-        // Whoever holds what another one in the queue waits for would wait for him, and he for it.
-        var isDeadlock = queue.KeepsFromConverting(entry.Held!.Value);   // who converts holds
+        // Conversion deadlock: an earlier conversion waits for this entry's held mode, and this one would queue behind it.
+        var isDeadlock = queue.KeepsFromConverting(entry.Held!.Value);   // a converting entry has Held set
         Want(entry, asked.Mode);
         if (queue.Converting.Count == 0 && MayHave(entry, asked.Mode))
         {
@@ -236,7 +238,7 @@ internal sealed partial class LockTable
         Settle(queue);
     }
 
-    /// <summary>It waits for another mode no longer.</summary>
+    /// <summary>Cancels a pending conversion and confirms the mode that the entry already holds.</summary>
     private void Stay(LockEntry entry, LockMode held)
     {
         StopWaiting(entry);
@@ -244,9 +246,9 @@ internal sealed partial class LockTable
         Settle(entry.Queue);
     }
 
-    /// <summary>Gives a lock back, or waits for it no longer.</summary>
-    /// <param name="entry">The lock.</param>
-    /// <param name="again">See <see cref="LockOperation.Release"/>.</param>
+    /// <summary>Releases a lock or cancels a waiting request.</summary>
+    /// <param name="entry">The entry to remove.</param>
+    /// <param name="again">True if this repeats an earlier release; see <see cref="LockOperation.Release"/>.</param>
     private void Release(LockEntry entry, bool again)
     {
         if (!again && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.GivenBackIn = ThisView;
@@ -255,7 +257,7 @@ internal sealed partial class LockTable
         Settle(entry.Queue);
     }
 
-    /// <summary>From here on others wait for this one's work, and no longer for its word.</summary>
+    /// <summary>Marks a cached lock as in use. Waiters now depend on the holder's work unit, which may complete a deadlock cycle.</summary>
     private void Use(LockEntry entry)
     {
         Remember(entry.Queue);
@@ -264,7 +266,7 @@ internal sealed partial class LockTable
         Settle(entry.Queue);
     }
 
-    /// <summary>More may wait for this one than before. What its work itself waits for is refused, where that would wait for it.</summary>
+    /// <summary>Breaks deadlocks after an entry has gained waiters. Refuses each waiting request of the entry's work unit that is part of a cycle.</summary>
     private void BreakCircles(LockEntry entry)
     {
         foreach (var circle in _circles.AllOf(entry))
@@ -274,10 +276,10 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>Names the view in which a lock was given back. By earlier rules a lock that was free when an era ended counted as one that somebody outside may have.</summary>
+    /// <summary>The era that identifies the current view in <see cref="LockQueue.GivenBackIn"/>. Before protocol version 3 it was the current era, so each new era discarded the proof that a lock was free.</summary>
     private ulong ThisView => Rules >= QuorumOptions.ThirdRules ? _viewBegan : _place.Era;
 
-    /// <summary>Nobody has it in a mode that keeps this one out, neither here nor outside the view.</summary>
+    /// <summary>Returns true if no holder inside or outside the view can conflict with granting this mode (DLM-1).</summary>
     private bool MayHave(LockEntry entry, LockMode mode) =>
         entry.Queue.IsFreeFor(entry, mode, ref _steps) && (IsClear || mode == LockMode.Null || (!MayBeOld && (entry.Queue.GivenBackIn == ThisView || entry.Queue.IsVouchedFor(entry, mode, ref _steps))));
 
@@ -286,8 +288,8 @@ internal sealed partial class LockTable
         var queue = entry.Queue;
         Remember(queue);
         NoteLastWord(entry);
-        var hadOthers = Rules >= QuorumOptions.ThirdRules && entry.Slots > 1;   // beside it, and they may have higher ones
-        if (LockModes.KeepsOut(mode) && (hadOthers || entry.Held is not { } held || !LockModes.KeepsOut(held) || !LockModes.IsWithin(mode, held))) entry.Token = (_place.Era << 32) | (_place.Step << TakingBits);   // an era ends before its steps need more
+        var hadOthers = Rules >= QuorumOptions.ThirdRules && entry.Slots > 1;   // holders of other slots may have higher tokens
+        if (LockModes.KeepsOut(mode) && (hadOthers || entry.Held is not { } held || !LockModes.KeepsOut(held) || !LockModes.IsWithin(mode, held))) entry.Token = (_place.Era << 32) | (_place.Step << TakingBits);   // an era ends before its step count overflows these bits
         if (entry.Held is null)
         {
             queue.Waiting.Remove(entry);
@@ -309,10 +311,10 @@ internal sealed partial class LockTable
     private void TellGrant(LockEntry entry, LockMode mode, uint takings = 0) =>
         News.Add(new LockNews(entry.Owner.Id, entry.Request, LockNewsKind.Granted, mode, LockModes.KeepsOut(mode) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt) { Takings = takings });
 
-    /// <summary>Of a token: in them the program counts how often it has taken the lock under one grant. By the earlier rules they belong to the step.</summary>
+    /// <summary>The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0 these bits belong to the step number.</summary>
     private int TakingBits => Rules > 0 ? 10 : 0;
 
-    /// <summary>It gets nothing new. What it holds it has still.</summary>
+    /// <summary>Refuses an entry's pending request. The entry keeps any mode that it already holds.</summary>
     private void Refuse(LockEntry entry, LockNewsKind why, string? circle = null)
     {
         News.Add(new LockNews(entry.Owner.Id, entry.Request, why, Circle: circle));
@@ -320,14 +322,14 @@ internal sealed partial class LockTable
         else StopWaiting(entry);
     }
 
-    /// <summary>Gives a name to whoever is next, as long as there is one who may have it.</summary>
+    /// <summary>Grants a lock to its waiters in queue order until the next one is blocked.</summary>
     private void Settle(LockQueue queue)
     {
-        LockMode? given = null;   // to somebody who had nothing and wanted it alone: whoever wants the same beside him may have it too
+        LockMode? given = null;   // the shared mode just granted; further single-slot waiters for it need no conflict check
         for (var next = queue.Next; next is not null; next = queue.Next)
         {
-            var mode = next.Wanted!.Value;   // who is next wants something
-            if (next.Owner.HasEnded || (Rules > 0 && next.Owner.IsLost)) EndWaiting(next);   // it is not swept yet
+            var mode = next.Wanted!.Value;   // waiters have Wanted set
+            if (next.Owner.HasEnded || (Rules > 0 && next.Owner.IsLost)) EndWaiting(next);   // the sweep has not reached this entry yet
             else if ((mode == given && next is { Held: null, Slots: 1 }) || MayHave(next, mode))
             {
                 if (_grantsLeft <= 0)
@@ -340,7 +342,7 @@ internal sealed partial class LockTable
                 Grant(next, mode);
             }
 
-            // Who only tries waits behind nobody.
+            // A try-lock never waits behind another waiter.
             else if (queue.Waiting.First is { IsTrying: true } trying && (trying != next || !IsUndecided(trying))) Refuse(trying, LockNewsKind.Busy);
             else
             {
@@ -354,9 +356,9 @@ internal sealed partial class LockTable
         if (!isHeld && !queue.IsUnsettled) _queues.Remove(queue);
     }
 
-    /// <summary>Its answer is on the way: by the word of those who may only keep the lock, or when it is known whether somebody outside has it.</summary>
+    /// <summary>Returns true if a try-lock's outcome is not known yet. It waits for holders of cached locks to respond, or for the leases outside the view to expire.</summary>
     private bool IsUndecided(LockEntry entry) =>
-        entry.Queue.IsFreeFor(entry, entry.Wanted!.Value, ref _steps, passesKept: true) && (IsClear || !_isParted || !entry.Queue.IsFreeFor(entry, entry.Wanted.Value, ref _steps));   // who tries wants something
+        entry.Queue.IsFreeFor(entry, entry.Wanted!.Value, ref _steps, passesKept: true) && (IsClear || !_isParted || !entry.Queue.IsFreeFor(entry, entry.Wanted.Value, ref _steps));   // a try-lock has Wanted set
 
     private void Note(LockQueue queue, bool isUnsettled)
     {
@@ -371,7 +373,7 @@ internal sealed partial class LockTable
         for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
         {
             _steps++;
-            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.GoTogether(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders hold, and who is next wants
+            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.GoTogether(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders have Held set, and waiters have Wanted set
             holder.IsAsked = true;
             News.Add(new LockNews(holder.Owner.Id, holder.Request, LockNewsKind.Wanted, entry.Wanted.Value));
         }

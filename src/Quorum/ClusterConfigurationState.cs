@@ -2,24 +2,24 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>What the file of a member of the view says.</summary>
+/// <summary>The configuration file of one member of the view, as that member last reported it.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="File">What it read last.</param>
-/// <param name="Problem">Why it could not read the file since; empty when it could.</param>
-/// <param name="Request">Number of the newest <see cref="QuorumNode.AskToRead"/> that it answers; 0: of none.</param>
+/// <param name="File">The voter set from the member's last successful read of its file.</param>
+/// <param name="Problem">The error from a later, failed read; empty if there was none.</param>
+/// <param name="Request">The id of the latest <see cref="QuorumNode.AskToRead"/> request that the member has completed; 0 if none.</param>
 public sealed record MemberFile(NodeId Node, Electorate File, string Problem, ulong Request);
 
-/// <summary>What is in force for the whole cluster, and what its members' files say.</summary>
-/// <param name="InForce">Who counts, and by which rules. Before a first primary view: what the files say.</param>
-/// <param name="Coming">What is under way, or waits for nodes that have to be there first: they need a way into the ring.</param>
-/// <param name="Files">Of the members of the view, ascending; who is missing runs an older version, which does not tell.</param>
-/// <param name="Waits">One sentence: what a change waits for, or why the files change nothing; empty when every file says what is in force.</param>
+/// <summary>The cluster's active configuration, together with the configuration file that each member has reported.</summary>
+/// <param name="InForce">The committed voter set. Before the first primary view it is taken from the files.</param>
+/// <param name="Coming">Voter sets that are pending, or that wait for new nodes to join. Those nodes must be admitted to the ring.</param>
+/// <param name="Files">The members' files, in ascending node order. A member without an entry runs an older version that does not report its file.</param>
+/// <param name="Waits">A sentence that explains why the files have not taken effect; empty if all files match the active configuration.</param>
 public sealed record ClusterConfigurationState(Electorate InForce, IReadOnlyList<Electorate> Coming, IReadOnlyList<MemberFile> Files, string Waits)
 {
-    /// <summary>Whom this node has to be able to reach, ascending: who counts, and who is about to. Where there is no quorum also whom its own file names, for it may have to find the others by that.</summary>
+    /// <summary>The nodes that this node must be able to reach, in ascending order: current and upcoming voters. Without quorum this includes the nodes in the local file, which may be the only way to find the cluster.</summary>
     public IReadOnlyList<NodeId> Nodes { get; init; } = [];
 
-    /// <summary>True when both say the same.</summary>
+    /// <summary>Compares two states by content.</summary>
     public bool IsSame(ClusterConfigurationState other) =>
         Nodes.SequenceEqual(other.Nodes) &&
         InForce == other.InForce && Waits == other.Waits && Coming.SequenceEqual(other.Coming) && Files.SequenceEqual(other.Files);

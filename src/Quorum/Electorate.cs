@@ -2,13 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Membership.Quorum;
 
-/// <summary>Who counts and by which rules, as one configuration file says it. In the whole cluster one is in force; it changes by agreement, as votes do.</summary>
+/// <summary>The voting nodes and the quorum options, as defined by one configuration file. One voter set is active cluster-wide. Like votes, it changes by joint consensus.</summary>
 public sealed class Electorate : IEquatable<Electorate>, IComparable<Electorate>
 {
     private readonly byte[] _bytes;
 
-    /// <param name="rules">What quorum goes by; <see cref="QuorumOptions.Self"/> does not matter.</param>
-    /// <param name="text">All that a file says for every node, for hosts: quorum keeps and compares it, and does not read it.</param>
+    /// <param name="rules">The quorum options. <see cref="QuorumOptions.Self"/> is ignored.</param>
+    /// <param name="text">The cluster-wide part of the configuration file. Quorum stores and compares it; only the host parses it.</param>
     public Electorate(QuorumOptions rules, string text)
     {
         (Rules, Text) = (rules, text);
@@ -18,13 +18,13 @@ public sealed class Electorate : IEquatable<Electorate>, IComparable<Electorate>
         _bytes = writer.ToArray();
     }
 
-    /// <summary>What quorum goes by.</summary>
+    /// <summary>The voters and the other quorum options.</summary>
     public QuorumOptions Rules { get; }
 
-    /// <summary>All that the file says for every node.</summary>
+    /// <summary>The cluster-wide part of the configuration file, opaque to quorum.</summary>
     public string Text { get; }
 
-    /// <summary>As it is sent and kept.</summary>
+    /// <summary>The serialized form, used on the wire and on disk.</summary>
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
     public bool Equals([NotNullWhen(true)] Electorate? other) => other is not null && _bytes.AsSpan().SequenceEqual(other._bytes);
@@ -38,10 +38,10 @@ public sealed class Electorate : IEquatable<Electorate>, IComparable<Electorate>
         return hash.ToHashCode();
     }
 
-    /// <summary>Any fixed order: where two were made apart from each other all nodes pick the same one.</summary>
+    /// <summary>Orders voter sets by their bytes. The order is arbitrary but fixed, so all nodes pick the same one of two conflicting sets.</summary>
     public int CompareTo(Electorate? other) => other is null ? 1 : _bytes.AsSpan().SequenceCompareTo(other._bytes);
 
-    /// <summary>Reads what <see cref="Bytes"/> has; null when it is none.</summary>
+    /// <summary>Parses the format of <see cref="Bytes"/>. Returns null if the input is malformed.</summary>
     internal static Electorate? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
@@ -62,6 +62,6 @@ public sealed class Electorate : IEquatable<Electorate>, IComparable<Electorate>
 
     public static bool operator >=(Electorate? left, Electorate? right) => Compare(left, right) >= 0;
 
-    /// <summary>As <see cref="CompareTo"/>; none is before all.</summary>
+    /// <summary>Compares like <see cref="CompareTo"/>, with null sorting first.</summary>
     public static int Compare(Electorate? left, Electorate? right) => left is null ? (right is null ? 0 : -1) : left.CompareTo(right);
 }

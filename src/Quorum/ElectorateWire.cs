@@ -2,15 +2,15 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>Electorates in messages and on disk (docs/protocol/wire.md, "Quorum"). Each is written once, and then named by its place in the list.</summary>
+/// <summary>Serializes voter sets for messages and for disk (docs/protocol/wire.md, "Quorum"). Each distinct set is written once and then referenced by its index.</summary>
 internal static class ElectorateFields
 {
-    /// <summary>In the terms in force, in pending ones, and in a file.</summary>
+    /// <summary>The most voter sets in one record: one for each pending configuration, one for the committed configuration and one for the file.</summary>
     private const int ElectoratesMax = QuorumRecord.PendingMax + 2;
 
     private const byte None = byte.MaxValue;
 
-    /// <summary>What an older version does not know of a record: whose electorate each of its terms means, and earlier leases. <paramref name="file"/>: one more that is not in the record.</summary>
+    /// <summary>Writes the part of a record that older versions do not know: the voter set of each voting configuration, and the earlier lease durations. <paramref name="file"/> is an additional voter set that is not part of the record.</summary>
     public static void Electorates(this StateWriter writer, QuorumRecord record, Electorate? file)
     {
         List<Electorate> list = [];
@@ -21,7 +21,7 @@ internal static class ElectorateFields
         writer.UInt64((ulong)record.Earlier.Lease.Ticks);
         writer.UInt64((ulong)record.Earlier.LinkDown.Ticks);
 
-        // Only from here on there is more than a version can read that knows no numbers of rules: it shall not.
+        // Versions that predate protocol version numbers cannot parse the fields below. That is intended: they must reject such a record.
         if (record.RulesNumber == 0) return;
         foreach (var terms in record.Pending.Prepend(record.Terms))
         {
@@ -42,7 +42,7 @@ internal static class ElectorateFields
         }
     }
 
-    /// <summary>The record with what <see cref="Electorates(StateWriter, QuorumRecord, Electorate?)"/> wrote for it.</summary>
+    /// <summary>Reads the fields written by <see cref="Electorates(StateWriter, QuorumRecord, Electorate?)"/> and returns the record with them added.</summary>
     public static QuorumRecord Electorates(this ref StateReader reader, QuorumRecord record, out Electorate? file)
     {
         var list = new Electorate?[reader.CountOf(reader.Byte(), sizeof(uint))];
@@ -67,7 +67,7 @@ internal static class ElectorateFields
         var pending = new QuorumTerms[record.Pending.Count];
         for (var i = 0; i < pending.Length; i++) pending[i] = Numbered(ref reader, record.Pending[i]);
         record = record with { Terms = terms, Pending = pending, Grant = reader.UInt32(), Unmet = reader.FewNodes() };
-        if (record.RulesNumber == 0) reader.Fail();   // there would be no numbers
+        if (record.RulesNumber == 0) reader.Fail();   // the writer omits these fields at protocol version 0
         return record;
     }
 

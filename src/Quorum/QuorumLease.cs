@@ -3,29 +3,29 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>When the members of a primary view may act while nobody outside it can: from <see cref="ExclusiveFrom"/> to <see cref="QuorateUntil"/> (invariant I31).</summary>
+/// <summary>The interval in which the members of a primary view may act and no node outside it can: from <see cref="ExclusiveFrom"/> to <see cref="QuorateUntil"/> (invariant I31).</summary>
 /// <remarks>
-/// By this node's own clock. Two nodes of which one is not in the other's view never have such times at one instant, whatever stalls: see
-/// docs/protocol/deviations.md, D19. Renewed on the node's thread, read on any.
+/// Both ends are measured on this node's clock. If one node is not in another node's view, their intervals never overlap, even if either node stalls
+/// (docs/protocol/deviations.md, D19). The lease is renewed on the node's thread and may be read from any thread.
 /// </remarks>
 public sealed class QuorumLease
 {
     private long _until;
 
-    /// <param name="view">The primary view it is about.</param>
+    /// <param name="view">The primary view that the lease belongs to.</param>
     /// <param name="exclusiveFrom">See <see cref="ExclusiveFrom"/>.</param>
     internal QuorumLease(View view, Instant exclusiveFrom) => (View, ExclusiveFrom) = (view, exclusiveFrom);
 
-    /// <summary>The primary view it is about.</summary>
+    /// <summary>The primary view that the lease belongs to.</summary>
     public View View { get; }
 
-    /// <summary>By then every lease of a node outside the view has run out.</summary>
+    /// <summary>The time by which every lease of a node outside the view has expired.</summary>
     public Instant ExclusiveFrom { get; }
 
-    /// <summary>Until then nobody acts exclusively in another primary view without this node. Moves on while the token goes round; an answer that is not renewed tells by itself that it has run out. Zero: nothing is known yet.</summary>
+    /// <summary>The lease's expiry. Before this time, no primary view that excludes this node can act exclusively. It advances with each token rotation, so a stalled node detects expiry from its own clock. Zero until the first renewal.</summary>
     public Instant QuorateUntil => new(Volatile.Read(ref _until));
 
-    /// <summary>It lasts to an instant, or longer.</summary>
+    /// <summary>Extends the lease to the given time. Never shortens it.</summary>
     internal void Renew(Instant until)
     {
         if (until > QuorateUntil) Volatile.Write(ref _until, until.Nanoseconds);

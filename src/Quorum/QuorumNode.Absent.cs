@@ -3,20 +3,21 @@ using Membership.Links;
 namespace Membership.Quorum;
 
 /// <content>
-/// What the terms remember of absent nodes. One that could be quorate all alone when it was last heard (a pair in mode two-node that was cut) still is, whatever the others have agreed on since: nothing here is exclusive before it has
-/// been in a primary view that wrote the newer terms to its disk, or an operator has vouched that it is down: for good, for it then has to stay off until it can reach the others.
+/// Tracks absent nodes that may be quorate on their own. A node that was last seen in two-node mode still has quorum alone, whatever configuration the others have committed since.
+/// To avoid split brain, this partition gets no exclusive lease until that node has persisted the newer configuration in a primary view, or an operator has confirmed that it is down permanently.
+/// "Permanently" means that the node stays off until it can reach the others.
 /// </content>
 public sealed partial class QuorumNode
 {
-    private readonly HashSet<(NodeId Node, bool IsForGood)> _saidDown = [];   // in this view
+    private readonly HashSet<(NodeId Node, bool IsForGood)> _saidDown = [];   // confirmations that this node has proposed in the current view
 
-    /// <summary>By the terms in force, by pending ones, or by earlier ones that it may still go by.</summary>
-    private NodeId[] QuorateAlone => [.. Record.Pending.Prepend(Record.Terms).SelectMany(static terms => AloneBy(terms.Electorate!.Rules).Concat(terms.Alone)).Distinct().Order()];   // TakeUp and Adopt name them
+    /// <summary>The nodes that can be quorate alone under the committed configuration, a pending one, or an earlier one that they may still use.</summary>
+    private NodeId[] QuorateAlone => [.. Record.Pending.Prepend(Record.Terms).SelectMany(static terms => AloneBy(terms.Electorate!.Rules).Concat(terms.Alone)).Distinct().Order()];   // RestoreRecord and AdoptMergedRecord set the voter set
 
-    /// <summary>It is certain that these absent nodes run nothing.</summary>
-    /// <param name="nodes">Which.</param>
-    /// <param name="forGood">Of those, who stays off until it can reach the others. One that was only said to be down now may be switched on behind a cut, and act alone by the terms that it knows.</param>
-    /// <param name="effects">Gets what follows.</param>
+    /// <summary>Handles the confirmation that some absent nodes are down and run nothing.</summary>
+    /// <param name="nodes">The nodes that are confirmed down.</param>
+    /// <param name="forGood">The subset that stays off until it can reach the others. Any other node may be powered on in another partition and act alone under its stale configuration.</param>
+    /// <param name="effects">Receives the resulting effects.</param>
     public void OnConfirmedDown(IReadOnlyCollection<NodeId> nodes, IReadOnlyCollection<NodeId> forGood, IQuorumEffects effects)
     {
         if (nodes.Count == 0 || !_isPrimary || _isInTransition) return;
@@ -30,17 +31,17 @@ public sealed partial class QuorumNode
 
     private static IEnumerable<NodeId> AloneBy(QuorumOptions rules) => rules.Mode == QuorumMode.TwoNode ? rules.Voters.Select(static voter => voter.Node) : [];
 
-    /// <summary>New terms with what is known of those who are not here to write them down. Whom their own mode lets be quorate alone they need not name.</summary>
+    /// <summary>Adds to a new configuration the absent nodes that can still be quorate alone because they cannot persist it. Nodes that the new mode itself allows to be quorate alone are not listed.</summary>
     private QuorumTerms Remembering(QuorumTerms next)
     {
         if (next.RulesNumber == 0) return next;
-        return next with { Alone = [.. QuorateAlone.Except(AloneBy(next.Electorate!.Rules)).Where(IsAway)] };   // terms that are made here name one
+        return next with { Alone = [.. QuorateAlone.Except(AloneBy(next.Electorate!.Rules)).Where(IsAway)] };   // a configuration created here always has a voter set
     }
 
     private QuorumTerms WithoutWaitingFor(NodeId node, bool isForGood, IQuorumEffects effects)
     {
         MissNoLonger(node, effects);
-        if (!isForGood && Record.Terms.RulesNumber > 1) return Record.Terms;   // by rules 1 each such word was for good
+        if (!isForGood && Record.Terms.RulesNumber > 1) return Record.Terms;   // in protocol version 1 every confirmation was permanent
         return Record.Terms with { Alone = [.. Record.Terms.Alone.Where(other => other != node)] };
     }
 

@@ -4,13 +4,13 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// Changes of terms. A change is proposed in the order, so that it is judged in one place at all members; each member makes the new terms durable as
-/// pending and acknowledges; it takes effect where the last acknowledgement of the view is delivered. While it is pending a side has to satisfy both old
-/// and new terms. What a broken view leaves pending is finished by the next quorate one.
+/// Changes the voting configuration by joint consensus. A proposal is delivered in the total order, so all members validate it against the same state.
+/// Each member persists the new configuration as pending and then acknowledges it. The change commits when the last acknowledgement of the view is delivered.
+/// While it is pending, a partition needs quorum under both the old and the new configuration. If the view ends first, the next quorate view completes the change.
 /// </content>
 public sealed partial class QuorumNode
 {
-    /// <summary>Changes of this node that may be under way at a time.</summary>
+    /// <summary>The maximum number of operator changes that this node may have in progress.</summary>
     public const int ChangesMax = 64;
 
     private readonly List<OwnChange> _own = [];
@@ -19,31 +19,31 @@ public sealed partial class QuorumNode
     private readonly SortedSet<NodeId> _leftCleanly = [];
     private readonly SortedSet<NodeId> _askedToDownscale = [];
     private Round? _round;
-    private ulong _witnessTerms;   // newest number that the witness has on its disk, as told in this view
+    private ulong _witnessTerms;   // highest configuration number that the witness has persisted, as reported in this view
 
-    /// <summary>A witness that names a higher number is broken: no change could follow it.</summary>
+    /// <summary>The highest configuration number accepted from a witness. A higher one comes from a faulty witness and would leave no room for later changes.</summary>
     private const ulong WitnessTermsMax = 1UL << 62;
 
     private Instant _giveUpAt = Instant.Never;
 
-    /// <summary>A change that has not ended. <c>Overrides</c>: it was asked for where there was no quorum, so that is known to whoever asked.</summary>
+    /// <summary>An unfinished change requested at this node. <c>Overrides</c> is true if it was requested without quorum, which means that the operator knew there was none.</summary>
     private readonly record struct OwnChange(ulong Tag, QuorumChange Change, bool Overrides);
 
-    /// <summary>A change as ordered. <c>Node</c> and <c>Votes</c> mean what its kind says.</summary>
+    /// <summary>A proposed change as delivered in the total order. The meaning of <c>Node</c> and <c>Votes</c> depends on its kind.</summary>
     private readonly record struct Proposal(NodeId Sender, ulong Boot, ulong Tag, ProposalKind Kind, NodeId Node, ulong Votes, bool Overrides);
 
-    /// <summary>Terms that the members of the view acknowledge now.</summary>
+    /// <summary>The voting configuration that the members of the view are currently acknowledging, and the proposal that started it, if any.</summary>
     private sealed record Round(QuorumTerms Terms, Proposal? Asked)
     {
         public bool IsAcknowledgedHere { get; set; }
     }
 
-    /// <summary>An operator's change; ends in <see cref="IQuorumEffects.ChangeDone"/>, maybe at once. Sent again in the next view when a view change swallowed it.</summary>
+    /// <summary>Proposes an operator's change. The result is reported through <see cref="IQuorumEffects.ChangeDone"/>, possibly before this call returns. A proposal that is lost in a view change is resent in the next view.</summary>
     public void Change(Instant now, QuorumChange change, ulong tag, IQuorumEffects effects)
     {
         if (_own.Count >= ChangesMax)
         {
-            effects.ChangeDone(tag, $"{ChangesMax} changes are under way at this node already; try again when they are done");
+            effects.ChangeDone(tag, $"{ChangesMax} changes are already in progress on this node; try again when they have finished");
             return;
         }
 
@@ -51,7 +51,7 @@ public sealed partial class QuorumNode
         if (_view is not null && !_isSynchronizing) Send(_own[^1], effects);
     }
 
-    /// <summary>A record handed out by <see cref="IQuorumEffects.Persist"/>, or a later one, is durable.</summary>
+    /// <summary>Handles the completion of <see cref="IQuorumEffects.Persist"/> for this record or a later one. Acknowledges the pending configuration if the record contains it.</summary>
     public void OnPersisted(Instant now, QuorumRecord record, IQuorumEffects effects)
     {
         if (_round is not { IsAcknowledgedHere: false } round || !record.Pending.Any(round.Terms.IsSame)) return;
@@ -95,7 +95,7 @@ public sealed partial class QuorumNode
         var proposal = new Proposal(delivery.Sender, delivery.SenderBoot, tag, kind, node, votes, overrides == 1);
         if (!reader.IsComplete || overrides > 1 || proposal.Kind is < ProposalKind.SetVotes or > ProposalKind.ConfirmDown) return false;
 
-        // Where not everybody knows the same yet it cannot be judged; its sender sends it again once that is over.
+        // Members may still differ in state, so they could not validate the proposal identically. The sender resends it after the state exchange.
         if (!IsLive(ring) || _isSynchronizing || _isInTransition) return true;
         _proposals.Enqueue(proposal);
         StartWork(now, effects);
@@ -111,7 +111,7 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>The witness has written something down; a round may have waited for that.</summary>
+    /// <summary>Handles a member's report that the witness has persisted a configuration number. The current round may be waiting for it.</summary>
     private bool OnWitnessTermsTold(Instant now, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var number = reader.UInt64();
@@ -123,12 +123,12 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>The terms are in force where all members have them on disk, and the witness too where this side needs its votes: it is what an older side could have in common with this one.</summary>
+    /// <summary>Commits the round's configuration once all members that are not outdated have persisted it. If this partition needs the witness's votes, the witness must have persisted its number too, because the witness may be the only voter shared with a later quorum under the old configuration.</summary>
     private void EndRound(Instant now, IQuorumEffects effects)
     {
         if (_round is not { } round || _acknowledged.Count < _present.Count(static node => !node.IsOutdated) || (NeedsWitness(round.Terms) && _witnessTerms < round.Terms.Counter)) return;
         var highest = HighestUnder(round.Terms);
-        if (round.Terms.Electorate!.Rules.WitnessName != Rules.WitnessName) (_granted, _witnessTerms) = ([], 0);   // terms that are agreed on name an electorate; what another witness said is void
+        if (round.Terms.Electorate!.Rules.WitnessName != Rules.WitnessName) (_granted, _witnessTerms) = ([], 0);   // an agreed configuration has a voter set; grants from the previous witness no longer count
         Persist(Record with { Terms = round.Terms, Pending = [], HighestExpected = highest, Earlier = EarlierLeases(round.Terms) }, effects);
         NoteEarlierLeases(now);
         ForgetWork();
@@ -138,19 +138,19 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>
-    /// While an operator's expected votes hold, what is expected by them is the highest that counts: a new file ends his number, and must not bring back more than the cluster expected until then.
-    /// Before the third rules only a new number of his lowers it.
+    /// Returns the highest expected votes to record when <paramref name="next"/> commits. While an operator overrides the expected votes, the result follows the override.
+    /// Otherwise a new file, which ends the override, would bring back an old, higher value. Before protocol version 3, only a new override lowers the value.
     /// </summary>
     private ulong HighestUnder(QuorumTerms next)
     {
         if (next.Expected == 0) return Record.HighestExpected;
-        if (next.RulesNumber >= QuorumOptions.ThirdRules) return QuorumRule.ExpectedUnder(next.Electorate!.Rules, next, 0);   // terms that are agreed on name an electorate
+        if (next.RulesNumber >= QuorumOptions.ThirdRules) return QuorumRule.ExpectedUnder(next.Electorate!.Rules, next, 0);   // an agreed configuration has a voter set
         return next.Expected != Record.Terms.Expected ? next.Expected : Record.HighestExpected;
     }
 
     private bool NeedsWitness(QuorumTerms next) => _isPrimary && !IsQuorateWithoutWitness(Record with { Pending = [next] });
 
-    /// <summary>A view ends: what was proposed in it is void. What is pending stays in the record.</summary>
+    /// <summary>Discards the round and the proposals of a view that has ended. Pending configurations stay in the record.</summary>
     private void ForgetRound()
     {
         ForgetWork();
@@ -164,7 +164,7 @@ public sealed partial class QuorumNode
         _acknowledged.Clear();
     }
 
-    /// <summary>Begins the next change, one at a time: first what an earlier view left unfinished, then what follows from who is here, then what was asked for.</summary>
+    /// <summary>Starts the next configuration change, one at a time. Changes left pending by an earlier view come first, then automatic changes, then proposals.</summary>
     private void StartWork(Instant now, IQuorumEffects effects)
     {
         while (_round is null)
@@ -185,7 +185,7 @@ public sealed partial class QuorumNode
         if (_round is null) AskToDownscale(effects);
     }
 
-    /// <summary>All state directories were lost but that of the witness: it would give its votes to no side that knows only the numbers with which the cluster began anew.</summary>
+    /// <summary>True if the witness has a higher configuration number than the cluster, which happens when all nodes have lost their state directories. The witness would refuse its votes until the cluster's number catches up.</summary>
     private bool IsBehindWitness => _isPrimary && Record.Terms.RulesNumber >= QuorumOptions.ThirdRules && _witnessTerms > Record.Terms.Counter && IsQuorateWithoutWitness(Record);
 
     private void StartRound(QuorumTerms terms, Proposal? asked, IQuorumEffects effects)
@@ -195,22 +195,22 @@ public sealed partial class QuorumNode
         Persist(Record with { Pending = pending }, effects);
     }
 
-    /// <summary>What an earlier view left pending: the newest of it. Of electorates that were made apart from each other the one that counts as newer is in the terms already.</summary>
+    /// <summary>The configuration that completes what an earlier view left pending: the newest pending one. Among conflicting voter sets with the same number, the winner is already the committed one and only gets a new number.</summary>
     private QuorumTerms Unfinished
     {
         get
         {
             var newest = Record.Pending[^1].Counter > Record.Terms.Counter ? Record.Pending[^1] : Record.Terms with { Counter = NextCounter };
             var next = Remembering(newest);
-            return next.HasContentOf(newest) ? newest : next with { Counter = NextCounter };   // others are here than in the view that began it
+            return next.HasContentOf(newest) ? newest : next with { Counter = NextCounter };   // the members differ from those of the view that started the change
         }
     }
 
-    /// <summary>Two sides that had the witness's votes one after the other may not know of each other's changes: each grant has numbers of its own, above those of earlier ones.</summary>
+    /// <summary>The number for the next configuration. Two partitions that held the witness's votes in turn may not know each other's changes, so each grant has its own range of numbers, above those of all earlier grants.</summary>
     private ulong NextCounter => Math.Max(
         Math.Max(Record.Pending.Count > 0 ? Record.Pending[^1].Counter : Record.Terms.Counter, _witnessTerms), (ulong)_grant << QuorumTerms.NumberBitsOfGrant) + 1;
 
-    /// <summary>The terms that a primary view as this one goes over to by itself; null when they are in force.</summary>
+    /// <summary>Returns the configuration that this primary view adopts automatically because of its membership. Returns null if nothing would change or the view would lose quorum.</summary>
     private QuorumTerms? Follows(QuorumTerms terms)
     {
         NodeId[] absent = [.. terms.Out.Where(node => !IsPresent(node))];
@@ -218,7 +218,7 @@ public sealed partial class QuorumNode
         if (Rules.TieBreaker != TieBreakerKind.None) next = next with { Last = [.. _present.Select(node => node.Node)] };
         if (absent.Length == 0 && terms.Out.Count > 0)
         {
-            // Everybody is back: expected votes that an operator lowered meanwhile are as configured again.
+            // All excluded nodes are back, so expected votes that an operator lowered return to the configured value.
             var configured = next with { Expected = 0 };
             if (QuorumRule.ExpectedUnder(Rules, configured, 0) >= terms.Expected) next = configured;
         }
@@ -239,7 +239,7 @@ public sealed partial class QuorumNode
 
         if (proposal.Kind == ProposalKind.EndWait)
         {
-            // Unlike an operator it vouches for nobody: who has no record still does not count.
+            // Unlike an operator's cancellation, a timeout confirms nothing about absent nodes. Members without a record still do not count.
             _waitsForAll = false;
             _present = [.. _present.Select(node => node with { WaitsForAll = false })];
             Decide(now, effects);
@@ -254,7 +254,7 @@ public sealed partial class QuorumNode
     private (QuorumTerms? Next, string? Refusal) Judge(in Proposal proposal, IQuorumEffects effects)
     {
         if (Record.Pending.Count >= QuorumRecord.PendingMax)
-            return (null, $"{QuorumRecord.PendingMax} earlier changes are unfinished; restore quorum, so that they can be finished, and try again");
+            return (null, $"{QuorumRecord.PendingMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
         switch (proposal.Kind)
         {
             case ProposalKind.SetVotes: return JudgeVotes(proposal.Node, proposal.Votes);
@@ -270,11 +270,11 @@ public sealed partial class QuorumNode
 
     private (QuorumTerms? Next, string? Refusal) JudgeVotes(NodeId node, ulong votes)
     {
-        if (Rules.Mode == QuorumMode.TwoNode) return (null, "votes cannot be changed in mode two-node, where one node alone is quorate whatever it weighs");
+        if (Rules.Mode == QuorumMode.TwoNode) return (null, "votes cannot be changed in two-node mode, where a single node has quorum regardless of its votes");
         var place = Rules.Voters.ToList().FindIndex(voter => voter.Node == node);
-        if (place < 0) return (null, $"node {node} is not configured; configured are {string.Join(", ", Rules.Voters.Select(voter => voter.Node))}");
-        if (votes > QuorumOptions.VotesMax) return (null, $"{votes} votes are more than the {QuorumOptions.VotesMax} that a node can have");
-        if (!_isPrimary) return (null, $"votes can only be changed where there is quorum, and here there is none ({State.Reason}); bring missing nodes back, or lower the expected votes if they are certainly down");
+        if (place < 0) return (null, $"node {node} is not configured; the configured node ids are {string.Join(", ", Rules.Voters.Select(voter => voter.Node))}");
+        if (votes > QuorumOptions.VotesMax) return (null, $"{votes} votes exceed the limit of {QuorumOptions.VotesMax} per node");
+        if (!_isPrimary) return (null, $"votes cannot be changed without quorum ({State.Reason}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
         var voter = Rules.Voters[place];
         var others = Record.Terms.Votes.Where(changed => changed.Node != node);
         if (votes != voter.Votes) others = others.Append(new Voter(node, votes));
@@ -284,9 +284,9 @@ public sealed partial class QuorumNode
 
     private (QuorumTerms? Next, string? Refusal) JudgeExpected(ulong expected, bool overrides)
     {
-        if (Rules.Mode == QuorumMode.TwoNode) return (null, "expected votes cannot be changed in mode two-node, where one node alone is quorate");
-        if (expected > QuorumOptions.ExpectedMax) return (null, $"{expected} expected votes are more than {QuorumOptions.ExpectedMax}, the limit");
-        if (!_isPrimary && !overrides) return (null, $"there was quorum when this was asked for, and there is none now ({State.Reason}); where the missing nodes are certainly down, ask again");
+        if (Rules.Mode == QuorumMode.TwoNode) return (null, "expected votes cannot be changed in two-node mode, where a single node has quorum");
+        if (expected > QuorumOptions.ExpectedMax) return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedMax}");
+        if (!_isPrimary && !overrides) return (null, $"quorum was lost after this change was requested ({State.Reason}); if you are sure that the missing nodes are down, repeat the request");
         var witness = Rules.Witness == WitnessAlgorithm.None ? 0 : Rules.WitnessVotes;
         var present = 0UL;
         foreach (var voter in Rules.Voters)
@@ -296,14 +296,14 @@ public sealed partial class QuorumNode
 
         if (expected < present + witness || expected <= witness)
         {
-            var including = witness > 0 ? $", the witness's {witness} included" : "";
-            return (null, $"expected votes of {expected} are below the {present + witness} of the nodes that are here{including}");
+            var including = witness > 0 ? $", including the witness's {witness}" : "";
+            return (null, $"expected votes ({expected}) cannot be lower than the {present + witness} votes of the nodes that are present{including}");
         }
 
         var next = Record.Terms with { Expected = expected - witness };
-        if (!_isPrimary && next.RulesNumber >= QuorumOptions.ThirdRules) next = next with { Out = [.. next.Out.Where(node => !IsPresent(node))] };   // who was given up and is here again counts nowhere else
+        if (!_isPrimary && next.RulesNumber >= QuorumOptions.ThirdRules) next = next with { Out = [.. next.Out.Where(node => !IsPresent(node))] };   // an excluded node that is present again cannot vote in another partition
 
-        // Who is absent while the expectation falls must not count elsewhere as if it had not fallen.
+        // Exclude the absent nodes when the expected votes drop. Their votes must not count in another partition as if nothing had changed.
         if (expected - witness < QuorumRule.ExpectedUnder(Rules, Record.Terms, Record.HighestExpected)) next = WithoutNodes(next, AbsentVoters());
         return CeasesToBeQuorate(next) is { } reason ? (null, reason) : (next, null);
     }
@@ -312,7 +312,7 @@ public sealed partial class QuorumNode
     {
         if (!_isPrimary) return null;
         var verdict = Verdict(Record with { Terms = next });
-        return verdict.IsQuorate ? null : $"the cluster would cease to be quorate: {verdict.Reason}";
+        return verdict.IsQuorate ? null : $"the cluster would lose quorum: {verdict.Reason}";
     }
 
     private static QuorumTerms WithoutNodes(QuorumTerms terms, IReadOnlyList<NodeId> nodes) =>
@@ -330,7 +330,7 @@ public sealed partial class QuorumNode
         if (_own.RemoveAll(own => own.Tag == tag) > 0) effects.ChangeDone(tag, refusal);
     }
 
-    /// <summary>Whoever saw a node leave cleanly says so; the first word counts.</summary>
+    /// <summary>Proposes to remove the votes of nodes that left cleanly (allow_downscale). Every member that saw the leave proposes it, and the first proposal takes effect.</summary>
     private void AskToDownscale(IQuorumEffects effects)
     {
         if (!Rules.AllowDownscale || !_isPrimary || _leftCleanly.Count == 0) return;
@@ -340,7 +340,7 @@ public sealed partial class QuorumNode
         }
     }
 
-    /// <summary>Starts the last-man-standing window where somebody is missing and this side is quorate.</summary>
+    /// <summary>Starts the last-man-standing window if this partition is quorate and a voter is absent. Otherwise cancels the window.</summary>
     private void ArmGivingUp(Instant now)
     {
         var isDue = Rules.Mode == QuorumMode.LastManStanding && _isPrimary && AbsentVoters().Length > 0;
@@ -348,13 +348,13 @@ public sealed partial class QuorumNode
         else if (_giveUpAt == Instant.Never) _giveUpAt = now + Rules.LastManStandingWindow;
     }
 
-    /// <summary>This process has waited for the missing nodes as long as its file says. Said in each view until it is heard.</summary>
+    /// <summary>Proposes to end wait-for-all once this daemon's configured start wait has elapsed. The proposal is repeated in each view until it is delivered.</summary>
     private void EndWait(IQuorumEffects effects)
     {
         if (_hasWaited && _waitsForAll) Propose(ProposalKind.EndWait, 0, default, 0, false, effects);
     }
 
-    /// <summary>The window has passed without further losses; the lowest member says it for all.</summary>
+    /// <summary>Handles the end of a last-man-standing window without further failures. The member with the lowest id proposes to exclude the absent voters.</summary>
     private void GiveUpAbsent(IQuorumEffects effects)
     {
         _giveUpAt = Instant.Never;

@@ -4,9 +4,10 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// The times of a primary view (invariant I31; docs/protocol/deviations.md, D19). A later primary view without this node has a member that was in this
-/// one, and left it before that view was formed: after it last handled the token. So nobody outside waits longer than a lease from the moment at which this
-/// node handed the token over that came back to it, and whoever becomes primary waits a lease, and a margin for clocks that run unlike, before it is exclusive.
+/// <para>The lease of a primary view (invariant I31; docs/protocol/deviations.md, D19). The hazard is that this node still acts after a later primary view has formed without it.</para>
+/// <para>Let T be the time at which this node forwarded a token that later came back. Every member handled that token after T. By quorum intersection, a later primary view
+/// contains one of these members, so it forms after T. This node's lease ends at T plus the lease duration. The new view waits for the lease duration plus the clock drift margin
+/// before it is exclusive. The two intervals therefore cannot overlap.</para>
 /// </content>
 public sealed partial class QuorumNode
 {
@@ -16,24 +17,24 @@ public sealed partial class QuorumNode
     private bool _cameWhole;
     private Instant? _carried;
 
-    /// <summary>How long a new primary view waits before it is exclusive.</summary>
+    /// <summary>The time that a new primary view waits before it may act exclusively.</summary>
     private TimeSpan ExclusiveDelay => Outlast(LongestLeases.Lease);
 
-    /// <summary>By this node's clock, what lasts so long by another one is certainly over.</summary>
+    /// <summary>Adds the clock drift margin. After the returned time on this node's clock, the lease has expired on every other clock.</summary>
     private static TimeSpan Outlast(TimeSpan lease) => lease + (lease / QuorumOptions.ClockMargin);
 
-    /// <summary>Every member of a ring has handled its token after an instant: a lease of its view lasts from then.</summary>
+    /// <summary>Records that every member of the ring has handled the token after <paramref name="since"/>, and renews the view's lease from that time.</summary>
     public void OnRingConfirmed(RingId ring, Instant since)
     {
         (_confirmed, _confirmedSince) = (ring, since);
         if (_lease is not null) Renew(_lease);
     }
 
-    /// <summary>A regular view ends: whether all its members go over to the next one together.</summary>
+    /// <summary>Records, when a regular view ends, whether all its members move to the next view together.</summary>
     private void NoteWhoComes(View transitional) => _cameWhole = transitional.Left.Count == 0;
 
-    /// <summary>A regular view begins. Only who comes with all members of a primary view, and directly, needs not wait again: none of them can have been in another one meanwhile.
-    /// The votes of a witness may have gone to another one that had none of these members, and has one that is not here.</summary>
+    /// <summary>Resets the lease for a new regular view. The wait for exclusivity is skipped only if all members of the previous primary view move directly to this one, because then none of them can have been in another primary view.
+    /// The exception is a view that depended on the witness while a voter is absent: the witness may have given its votes to that voter's partition, which shares no member with this one.</summary>
     private void BeginLease(View view, bool wasQuorate)
     {
         var mayOthersHaveActed = _restsOnWitness && KnownRules.Any(rules => rules.Voters.Any(voter => !Contains(view, voter.Node)));
@@ -41,7 +42,7 @@ public sealed partial class QuorumNode
         _lease = null;
     }
 
-    /// <summary>The verdict is there. A view that loses its quorum and gets it back (by the witness, by votes) begins anew: others may have had it meanwhile.</summary>
+    /// <summary>Creates or drops the lease after a quorum decision. A view that loses quorum and regains it (through the witness or a vote change) waits again, because another partition may have had quorum in between.</summary>
     private void SettleLease(Instant now, View view, bool isQuorate)
     {
         if (!isQuorate || !MayBeExclusive(view)) _lease = null;
@@ -54,7 +55,7 @@ public sealed partial class QuorumNode
         _carried = null;
     }
 
-    /// <summary>Where one node alone is quorate by its configuration, the other may be so too: no time is its own.</summary>
+    /// <summary>Returns false if an absent node can be quorate alone, as in two-node mode. That node may be acting too, so this view never gets an exclusive lease.</summary>
     private bool MayBeExclusive(View view) => Record.Terms.RulesNumber > 0
         ? QuorateAlone.All(node => Contains(view, node))
         : KnownRules.All(rules => rules.Mode != QuorumMode.TwoNode || view.Members.Count >= rules.Voters.Count);

@@ -4,19 +4,20 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// <para>The number of the rules by which all members decide about quorum, resources and locks. A version that decides otherwise than an earlier one gives its rules a higher number, and goes by the earlier ones until that is in force.</para>
-/// <para>Each member says in each view with joined members, before its report, which rules it knows; who has said nothing when that report is ordered knows none with a number. Where every node whose votes count is here and all
-/// know newer rules than those in force, their number rises as a change of terms: each has it on its disk, and no later side can sleep through it. A node that is started in an older version after that cannot read the reports,
-/// and its votes do not count.</para>
+/// <para>Negotiates the cluster protocol version, which determines how all members decide about quorum, resources and locks. A release that decides differently introduces a higher version,
+/// and keeps the old behaviour until that version is committed.</para>
+/// <para>In each view that has new members, every member announces its highest supported version before it sends its report. A member whose report arrives without an announcement supports only version 0.
+/// When all voters are present and all members support a higher version, it is committed as a change of the voting configuration. Every node has then persisted it, so no later partition can miss it.
+/// A node that is downgraded afterwards cannot parse the reports, and its votes do not count.</para>
 /// </content>
 public sealed partial class QuorumNode
 {
     private readonly uint _knowsRules;
-    private readonly SortedDictionary<NodeId, uint> _rulesKnown = [];   // by the members of this view that have said so
-    private uint _rulesOfOthers;                                        // of a member of this view that goes by some which this version does not know
-    private bool _raisesRules;                                          // this view has begun to: nobody can have ended it elsewhere
+    private readonly SortedDictionary<NodeId, uint> _rulesKnown = [];   // as announced by the members of this view
+    private uint _rulesOfOthers;                                        // a version that a member uses and this node does not support
+    private bool _raisesRules;                                          // this view started the upgrade, so no other partition can have committed it
 
-    /// <summary>The others go by rules that this version does not know.</summary>
+    /// <summary>True if another member uses a protocol version that this node does not support.</summary>
     private bool IsOutdated => _rulesOfOthers > _knowsRules;
 
     private void SayRules(IQuorumEffects effects)
@@ -30,7 +31,7 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
-    /// <summary>What follows the two numbers is of newer versions, and passed over.</summary>
+    /// <summary>Handles a member's protocol version announcement. Any bytes after the two version numbers come from a newer release and are ignored.</summary>
     private bool OnRulesTold(NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var (known, inForce) = (reader.UInt32(), reader.UInt32());
@@ -39,11 +40,11 @@ public sealed partial class QuorumNode
         _rulesKnown[sender] = known;
         if (IsOutdated || inForce <= _knowsRules) return true;
         _rulesOfOthers = inForce;
-        Show(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Reason = $"node {sender} goes by newer rules ({inForce}) than this daemon knows ({_knowsRules}): upgrade this one" }, effects);
+        Show(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Reason = $"node {sender} uses protocol version {inForce}, but this daemon supports only versions up to {_knowsRules}: upgrade this daemon" }, effects);
         return true;
     }
 
-    /// <summary>The terms with the newest rules that all nodes know; null: those are in force, or not everybody is here to say so, or by them this cluster would cease to be quorate. Then an operator has to change its votes first.</summary>
+    /// <summary>Returns the configuration with the highest protocol version that all nodes support. Returns null if that version is already active, if a voter is absent, or if the cluster would lose quorum under it. In the last case an operator must change the votes first.</summary>
     private QuorumTerms? NewerRules()
     {
         if (Rules.Voters.Any(voter => !IsPresent(voter.Node))) return null;

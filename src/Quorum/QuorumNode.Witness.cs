@@ -4,15 +4,16 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// <para>The witness on a third site. Each member says in the order whether it holds a grant for this view; the votes count while one does. A grant ends by this node's clock whatever has become of those who renew it: before any
-/// other input its end is said in the order too, so that all members have the same verdict (I32), and what rests on this node's grant alone lasts no longer than that. Where a full queue keeps that word back for longer than a lost
-/// node would go unnoticed, the ring is formed anew: the witness gives its votes to others when that is over.</para>
-/// <para>Two primary views in a row that both need those votes share the witness and maybe no node. It says which grant was the newest without a node. Where none of the members has heard of that one, somebody who is absent may have
-/// started what must never run twice; that is remembered until he was met, or an operator vouches for him.</para>
+/// <para>Counts the votes of the witness, an arbitrator on a third site. Each member announces in the total order whether it holds a grant for this view. The votes count while at least one member does.
+/// A grant expires by this node's clock even if the code that renews it hangs. The expiry is announced before any other input is handled, so all members reach the same quorum state (I32),
+/// and a lease that depends only on this node's grant ends with that grant. A full send queue can delay the announcement. If it is not delivered within the failure detection time (link_down),
+/// the ring is re-formed, because the witness may give its votes to another partition once it has waited for that detection.</para>
+/// <para>Two consecutive primary views that both need the witness may have no node in common. The witness therefore tells each node the latest grant that went to a ring without that node.
+/// If no member knows of that grant, an absent node may have started an exclusive resource. Such nodes are recorded until they rejoin or an operator confirms that they are down.</para>
 /// </content>
 public sealed partial class QuorumNode
 {
-    /// <summary>No member has said a number, or the witness knows none.</summary>
+    /// <summary>Marks a grant number that no member has reported, or that the witness does not know.</summary>
     private const uint UnknownGrant = uint.MaxValue;
 
     private SortedSet<NodeId> _granted = [];
@@ -24,15 +25,15 @@ public sealed partial class QuorumNode
     private Instant _grantEnds = Instant.Never;
     private Instant _mustBeHeardBy = Instant.Never;
 
-    /// <summary>Until then the votes of the witness carry this side as far as this node knows; <see cref="Instant.Never"/> where it does not need them, or another member holds them too.</summary>
+    /// <summary>The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition does not need them, or if another member also holds the grant.</summary>
     public Instant VotesEnd => _restsOnWitness && _granted.Count == 1 && _granted.Contains(_self) ? _grantEnds : Instant.Never;
 
-    /// <summary>What the witness says to this node, again with each renewal; null: the session with it, or its lease, is gone.</summary>
+    /// <summary>Handles the witness's response to this node, including each renewal. Null means that the session or its lease has ended.</summary>
     public void OnWitness(Instant now, WitnessAnswer? answer, IQuorumEffects effects)
     {
-        if (_view is null || (Rules.Witness == WitnessAlgorithm.None && answer is not null)) return;   // one that is gone can still be taken back
+        if (_view is null || (Rules.Witness == WitnessAlgorithm.None && answer is not null)) return;   // the grant of a removed witness can still be withdrawn
         var isGranted = answer is { IsGranted: true } && answer.Ring == _view.Id.Ring && now < answer.Until;
-        _grantEnds = isGranted ? answer!.Until : Earlier(_grantEnds, now);   // not null: it grants
+        _grantEnds = isGranted ? answer!.Until : Earlier(_grantEnds, now);   // isGranted implies a response
         if (isGranted == _hasToldGrant) return;
         _hasToldGrant = isGranted;
         _mustBeHeardBy = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
@@ -50,13 +51,13 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
-    /// <summary>Called before any other input: a grant that has run out counts no longer, whether or not somebody has said so.</summary>
+    /// <summary>Withdraws this node's grant if it has expired, without waiting for the witness client to report it. Called before any other input.</summary>
     public void EndGrant(Instant now, IQuorumEffects effects)
     {
         if (_hasToldGrant && now >= _grantEnds) OnWitness(now, null, effects);
     }
 
-    /// <summary>The witness has terms of this number, or newer ones, on its disk: it gives its votes to no side that knows only older ones.</summary>
+    /// <summary>Announces that the witness has persisted this configuration number or a higher one. From then on the witness refuses its votes to partitions that know only older configurations.</summary>
     public void OnWitnessTerms(ulong number, IQuorumEffects effects)
     {
         if (_view is null || number <= _witnessTerms || number > WitnessTermsMax) return;
@@ -83,7 +84,7 @@ public sealed partial class QuorumNode
         {
             if (sender == _self) _mustBeHeardBy = Instant.Never;
             _granted.Remove(sender);
-            if (_granted.Count == 0) _elsewhere = UnknownGrant;   // others may have the votes now
+            if (_granted.Count == 0) _elsewhere = UnknownGrant;   // another partition may get the votes now
         }
         else
         {
@@ -97,7 +98,7 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>One answer is enough: a grant that the members have not heard of was without all of them.</summary>
+    /// <summary>Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that no member knows of excluded all of them.</summary>
     private bool OnElsewhereTold(RingId ring, ref StateReader reader)
     {
         var number = reader.UInt32();
@@ -109,20 +110,20 @@ public sealed partial class QuorumNode
     private bool IsQuorateWithoutWitness(QuorumRecord record) =>
         QuorumRule.Decide(new QuorumQuestion(Rules, record, _present, IsWitnessGranted: false) { InFiles = InFiles }).IsQuorate;
 
-    /// <summary>The record as a view takes it up that is about to be primary: with the newest grant of which a member knows, and with whom nobody here has met since another one.</summary>
+    /// <summary>Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent nodes that may have been in a primary view unknown to the members.</summary>
     private QuorumRecord WithPast(QuorumRecord record)
     {
         if (record.Terms.RulesNumber == 0) return record;
         var newest = _present.Max(static node => node.Grant);
-        var unmet = _present.Where(node => node.Grant == newest).SelectMany(static node => node.Unmet);   // who knows an older grant may wait for somebody whom others have met since
+        var unmet = _present.Where(node => node.Grant == newest).SelectMany(static node => node.Unmet);   // members with an older grant may list nodes that others have met since
         if (_elsewhere > newest && !IsQuorateWithoutWitness(record)) unmet = unmet.Concat(KnownRules.SelectMany(static rules => rules.Voters).Select(static voter => voter.Node));
         return record with { Grant = Math.Max(newest, _grant), Unmet = [.. unmet.Distinct().Where(IsAway).Order()] };
     }
 
-    /// <summary>Members of a primary view know the same of the past.</summary>
+    /// <summary>Copies the record's grant history to all members, because the members of a primary view share it.</summary>
     private void SharePast() => _present = [.. _present.Select(node => node with { Grant = Record.Grant, Unmet = Record.Unmet })];
 
-    /// <summary>The witness has given its votes to a view that was primary already.</summary>
+    /// <summary>Persists the number of a grant that the witness gave to a view that was already primary.</summary>
     private void NoteGrant(IQuorumEffects effects)
     {
         if (Record.Terms.RulesNumber == 0 || _grant <= Record.Grant) return;

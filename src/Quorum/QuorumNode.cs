@@ -3,11 +3,11 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>Quorum of one node: follows views, exchanges reports on the ordered stream, decides by <see cref="QuorumRule"/>. Single-threaded; no I/O.</summary>
+/// <summary>The quorum state machine of one node. It follows views, exchanges reports in the total order and decides with <see cref="QuorumRule"/>. Single-threaded; performs no I/O.</summary>
 /// <remarks>
-/// A view that only lost members needs no exchange: all its members know the same. In a view with joined members each multicasts one report, and the
-/// verdict is computed where the last of them is delivered: in one place of the order, so identically everywhere (invariant I32). Until then quorum can
-/// be lost, not gained. Changes of terms: QuorumNode.Changes.cs.
+/// A view that only lost members needs no state exchange, because its members already have the same state. In a view with new members, each member multicasts one report.
+/// Quorum is decided when the last report is delivered. That is the same log position on every member, so all reach the same result (invariant I32).
+/// Until then quorum can be lost but not gained. See QuorumNode.Changes.cs for changes of the voting configuration.
 /// </remarks>
 public sealed partial class QuorumNode
 {
@@ -25,10 +25,10 @@ public sealed partial class QuorumNode
     private bool _isPrimary;
     private List<PresentNode> _present = [];
 
-    /// <param name="options">What this node's file says; valid settings.</param>
-    /// <param name="boot">Short boot id of this start.</param>
-    /// <param name="record">What an earlier start made durable; null on a first start.</param>
-    /// <param name="text">All that the file says for every node; see <see cref="Electorate.Text"/>.</param>
+    /// <param name="options">The validated options from this node's configuration file.</param>
+    /// <param name="boot">The short incarnation id of this daemon run.</param>
+    /// <param name="record">The record persisted by an earlier run; null on the first start.</param>
+    /// <param name="text">The cluster-wide part of the configuration file; see <see cref="Electorate.Text"/>.</param>
     public QuorumNode(QuorumOptions options, ulong boot, QuorumRecord? record, string text = "")
     {
         _self = options.Self;
@@ -39,21 +39,21 @@ public sealed partial class QuorumNode
         _isFresh = record is null or { Epoch: 0 } || Contradicts(_file, record);
         _waitsForAll = Rules.WaitForAll;
         _startWait = options.StartWait;
-        Configuration = new ClusterConfigurationState(InForce, [], [], "") { Nodes = NodesToReach(Record.Pending.Select(terms => terms.Electorate!)) };   // TakeUp named them
+        Configuration = new ClusterConfigurationState(InForce, [], [], "") { Nodes = NodesToReach(Record.Pending.Select(terms => terms.Electorate!)) };   // RestoreRecord set the voter sets
         var verdict = QuorumRule.Decide(new QuorumQuestion(Rules, Record, [], false));
         State = Make(null, verdict with { IsQuorate = false, Reason = "this node has not formed a view yet" }, true);
     }
 
-    /// <summary>The verdict in force.</summary>
+    /// <summary>The current quorum state.</summary>
     public QuorumState State { get; private set; }
 
-    /// <summary>Messages of quorum's service that made no sense and were dropped.</summary>
+    /// <summary>The number of malformed quorum messages that were dropped.</summary>
     public long Malformed { get; private set; }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline => Earlier(Earlier(_waitEnds, _hasToldGrant ? _grantEnds : _mustBeHeardBy), Earlier(_giveUpAt, _earlierEnds));
 
-    /// <summary>A view, regular or transitional, in its place of the order.</summary>
+    /// <summary>Handles a regular or transitional view at its position in the total order.</summary>
     public void OnView(Instant now, View view, IQuorumEffects effects)
     {
         if (view.Transitional)
@@ -80,7 +80,7 @@ public sealed partial class QuorumNode
         CheckInvariants();
     }
 
-    /// <summary>A message of quorum's service in its place of the order. Malformed ones are counted and dropped, at every member alike.</summary>
+    /// <summary>Handles a quorum message at its position in the total order. Every member counts and drops a malformed message in the same way.</summary>
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload, IQuorumEffects effects)
     {
         if (_view is null) return;
@@ -106,7 +106,7 @@ public sealed partial class QuorumNode
         CheckInvariants();
     }
 
-    /// <summary>A deadline came. Early or repeated calls do nothing.</summary>
+    /// <summary>Handles expired timers. Early or repeated calls have no effect.</summary>
     public void OnTick(Instant now, IQuorumEffects effects)
     {
         EndGrant(now, effects);
@@ -164,7 +164,7 @@ public sealed partial class QuorumNode
             effects.Submit(plain.ToArray());
         }
 
-        // What is known here may already say that this side has lost; whether it has gained, only all reports together can say.
+        // Local state is enough to detect that quorum is lost. Gaining quorum requires the reports of all members.
         PresentNode[] present = [.. view.Members.Select(member => new PresentNode(member.Node, false, wasQuorate, false))];
         var verdict = QuorumRule.Decide(new QuorumQuestion(Rules, Record, present, false) { InFiles = InFiles });
         if (wasQuorate && !verdict.IsQuorate) Show(Make(view, verdict, true), effects);
@@ -173,7 +173,7 @@ public sealed partial class QuorumNode
 
     private bool OnReport(Instant now, NodeId sender, RingId ring, QuorumReport? report, IQuorumEffects effects)
     {
-        if (report is null || report.Record.RulesNumber > _knowsRules) return false;   // an older version cannot read those numbers
+        if (report is null || report.Record.RulesNumber > _knowsRules) return false;   // a release without that protocol version could not parse the report either
         if (!IsLive(ring) || !_isSynchronizing || _isInTransition || IsOutdated) return true;
         if (!_reports.TryAdd(sender, report) || _reports.Count < _view!.Members.Count) return true;
         _isSynchronizing = false;
@@ -189,7 +189,7 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>All members know the same from here on: the verdict, then what follows from it.</summary>
+    /// <summary>Decides quorum and resumes outstanding work. Called once all members of the view have the same state.</summary>
     private void Settle(Instant now, IQuorumEffects effects)
     {
         Decide(now, effects);
@@ -211,7 +211,7 @@ public sealed partial class QuorumNode
             NoteHighest(effects);
         }
 
-        if (_isPrimary && !verdict.IsQuorate) ForgetWork();   // what the witness's votes have begun must not end without them; it stays pending
+        if (_isPrimary && !verdict.IsQuorate) ForgetWork();   // a change started with the witness's votes must not commit without them; it stays pending
         _isPrimary = verdict.IsQuorate;
         _restsOnWitness = _isPrimary && _granted.Count > 0 && !IsQuorateWithoutWitness(Record);
         SettleLease(now, _view!, _isPrimary); // decided only within a view
@@ -219,12 +219,12 @@ public sealed partial class QuorumNode
         Show(Make(_view, verdict, false), effects);
     }
 
-    /// <summary>What the verdict in force follows from; <see cref="QuorumRule.Decide"/> answers the same with other members.</summary>
+    /// <summary>The input of the current quorum decision. Pass a modified copy to <see cref="QuorumRule.Decide"/> to evaluate a different membership.</summary>
     public QuorumQuestion Question => new(Rules, Record, _present, _granted.Count > 0) { InFiles = InFiles, GrantedTo = [.. _granted] };
 
     private QuorumVerdict Verdict(QuorumRecord record) => QuorumRule.Decide(new QuorumQuestion(Rules, record, _present, _granted.Count > 0) { InFiles = InFiles });
 
-    /// <summary>Whoever is here now has met a running primary, and has a record of it.</summary>
+    /// <summary>Makes this view primary and persists the new epoch. Every member has now been in a primary view, so none is fresh or waits for all any longer.</summary>
     private void BecomePrimary(IQuorumEffects effects)
     {
         var record = WithPast(Record);
@@ -239,7 +239,7 @@ public sealed partial class QuorumNode
     {
         if (!Rules.TrackExpectedVotes) return;
 
-        // What is pending was agreed to by fewer expected votes, and might never be quorate by more: it ends first. Nodes that know no numbered rules do not wait for that, and all must do alike.
+        // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more. Nodes without protocol versions do not wait, so if one is present no member waits.
         if (Record.Pending.Count > 0 && _present.All(node => _rulesKnown.GetValueOrDefault(node.Node) > 0)) return;
         var expected = QuorumRule.ExpectedUnder(Rules, Record.Terms, Record.HighestExpected);
         if (expected > Record.HighestExpected) Persist(Record with { HighestExpected = expected }, effects);
@@ -247,17 +247,17 @@ public sealed partial class QuorumNode
 
     private void Adopt(Instant now, QuorumRecord record, IQuorumEffects effects)
     {
-        // What the files say is not what was agreed on: the next view hears of it only once it has been in force.
+        // A voter set taken from the files is provisional. It is left out of later reports until it has been active in a primary view.
         _beforeFounding = record.Terms.Electorate is null ? record : null;
         record = QuorumReport.Found(record with { Grant = Record.Grant, Unmet = Record.Unmet }, _files.Values.Select(member => member.File).DefaultIfEmpty(_file));
 
-        // A node without a record must not get one before it was in a primary: it would pass for one that remembers.
+        // A node must not persist a record before it has been in a primary view. After a restart it would be mistaken for a node that has kept its state.
         if (_isFresh) Record = record;
         else if (!IsSame(record, Record)) Persist(record, effects);
         NoteEarlierLeases(now);
     }
 
-    // Who has no record writes down what is agreed on too, and stays one without: he was in no primary view, so that nobody may count on what he remembers.
+    // A fresh node also persists what is agreed, but with epoch 0, so it is still fresh after a restart. It was in no primary view, so others must not rely on its record.
     private void Persist(QuorumRecord record, IQuorumEffects effects)
     {
         Record = record;

@@ -2,114 +2,114 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>How votes decide; see docs/operating/quorum.md.</summary>
+/// <summary>The rule that decides quorum from the votes. See docs/operating/quorum.md.</summary>
 public enum QuorumMode
 {
-    /// <summary>More than half of the expected votes.</summary>
+    /// <summary>Quorum requires more than half of the expected votes.</summary>
     Majority,
 
-    /// <summary>Two voters; one alone is quorate, so something else (fencing, a witness) must keep two halves from acting at once.</summary>
+    /// <summary>There are two voters, and either is quorate alone. Another mechanism, such as fencing, must prevent split brain.</summary>
     TwoNode,
 
-    /// <summary>Majority of those left: after the window without further losses the expected votes fall to those present.</summary>
+    /// <summary>Quorum requires a majority of the remaining nodes. After a window without further failures, the expected votes drop to the votes present.</summary>
     LastManStanding,
 }
 
-/// <summary>Which half goes on after an even split.</summary>
+/// <summary>Selects the partition that keeps quorum after an even split.</summary>
 public enum TieBreakerKind
 {
-    /// <summary>None: an even split leaves both halves without quorum.</summary>
+    /// <summary>There is no tie-breaker. An even split leaves both partitions without quorum.</summary>
     None,
 
-    /// <summary>The half with the lowest node of the last primary view.</summary>
+    /// <summary>The partition with the lowest node id of the last primary view wins.</summary>
     Lowest,
 
-    /// <summary>The half with the highest node of the last primary view.</summary>
+    /// <summary>The partition with the highest node id of the last primary view wins.</summary>
     Highest,
 
-    /// <summary>The half with the first node of the list that was in the last primary view.</summary>
+    /// <summary>The partition with the first listed node that was in the last primary view wins.</summary>
     List,
 }
 
-/// <summary>How a witness grants its votes.</summary>
+/// <summary>The algorithm by which a witness grants its votes.</summary>
 public enum WitnessAlgorithm
 {
     /// <summary>There is no witness.</summary>
     None,
 
-    /// <summary>One vote to exactly one half of an even cluster.</summary>
+    /// <summary>The witness gives one vote to exactly one half of an evenly split cluster (ffsplit).</summary>
     FiftyFiftySplit,
 
-    /// <summary>Votes for all but one: the best part that reaches the witness goes on, be it a single node.</summary>
+    /// <summary>The witness has the votes of all nodes but one (lms). The best partition that can reach it keeps quorum, even a single node.</summary>
     LastManStanding,
 }
 
-/// <summary>A configured voter.</summary>
+/// <summary>A configured node and its votes.</summary>
 public readonly record struct Voter(NodeId Node, ulong Votes);
 
-/// <summary>Immutable settings of quorum, identical on all nodes but for <see cref="Self"/>. Checked by <see cref="QuorumValidator"/> before use.</summary>
+/// <summary>Immutable quorum settings, identical on all nodes except for <see cref="Self"/>. <see cref="QuorumValidator"/> checks them before use.</summary>
 public sealed record QuorumOptions
 {
-    /// <summary>Most votes of one node, and of a witness: 2^56, so that the sum over all nodes cannot overflow 64 bits.</summary>
+    /// <summary>The maximum votes of one node or of the witness: 2^56, so that the total cannot overflow 64 bits.</summary>
     public const ulong VotesMax = 1UL << 56;
 
-    /// <summary>Most expected votes.</summary>
+    /// <summary>The maximum value of the expected votes.</summary>
     public const ulong ExpectedMax = VotesMax * (NodeTable.Max + 1);
 
-    /// <summary>They decide a few things of quorum, resources and locks otherwise than those before them: each place tells what. Members of earlier versions decide it as before.</summary>
+    /// <summary>Protocol version 3. It changes several decisions about quorum, resources and locks, each documented where it is checked. Older releases keep the previous behaviour.</summary>
     public const uint ThirdRules = 3;
 
-    /// <summary>Number of the newest rules that this version knows; see <see cref="QuorumState.RulesNumber"/>.</summary>
+    /// <summary>The highest protocol version that this release supports. See <see cref="QuorumState.RulesNumber"/>.</summary>
     public const uint NewestRules = ThirdRules;
 
-    /// <summary>This node.</summary>
+    /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>Number of the newest rules that this node knows. Not part of what nodes agree on. 0: it behaves as a version that knows no such number.</summary>
+    /// <summary>The highest protocol version that this node supports. This setting is local and not replicated. With 0, the node behaves like a release that predates protocol versions.</summary>
     public uint KnowsRules { get; init; } = NewestRules;
 
-    /// <summary>All configured nodes, ascending.</summary>
+    /// <summary>All configured nodes, in ascending id order.</summary>
     public required IReadOnlyList<Voter> Voters { get; init; }
 
     public QuorumMode Mode { get; init; }
 
-    /// <summary>After the start of this process: not quorate until all expected votes were present once, or a running primary was met.</summary>
+    /// <summary>If true, a newly started daemon is not quorate until all expected votes have been present once, or it has joined a running primary view.</summary>
     public bool WaitForAll { get; init; }
 
-    /// <summary>With <see cref="WaitForAll"/>: after this time of this process it waits no longer. Zero: without limit. Not part of what nodes agree on, because it only says when one of them speaks.</summary>
+    /// <summary>The timeout of <see cref="WaitForAll"/>, measured by this daemon. Zero means no timeout. The setting is not replicated, because it only determines when this node proposes to end the wait.</summary>
     public TimeSpan StartWait { get; init; }
 
-    /// <summary>Of <see cref="QuorumMode.LastManStanding"/>: how long no node may be lost before expected votes fall.</summary>
+    /// <summary>In <see cref="QuorumMode.LastManStanding"/> mode, the time without a node failure after which the expected votes drop.</summary>
     public TimeSpan LastManStandingWindow { get; init; } = TimeSpan.FromSeconds(10);
 
     public TieBreakerKind TieBreaker { get; init; }
 
-    /// <summary>Of <see cref="TieBreakerKind.List"/>, by preference.</summary>
+    /// <summary>The nodes for <see cref="TieBreakerKind.List"/>, most preferred first.</summary>
     public IReadOnlyList<NodeId> TieBreakerNodes { get; init; } = [];
 
-    /// <summary>A node that leaves cleanly takes its votes out of the expected ones (which do not fall below <see cref="ExpectedVotes"/>).</summary>
+    /// <summary>If true, the votes of a node that leaves cleanly are subtracted from the expected votes, which never drop below <see cref="ExpectedVotes"/>.</summary>
     public bool AllowDownscale { get; init; }
 
-    /// <summary>Remember the highest expected votes ever seen, on disk.</summary>
+    /// <summary>If true, the highest expected votes ever seen are persisted and stay in effect.</summary>
     public bool TrackExpectedVotes { get; init; }
 
-    /// <summary>Overrides the sum of the voters' votes.</summary>
+    /// <summary>The expected votes, if they differ from the sum of the voters' votes.</summary>
     public ulong? ExpectedVotes { get; init; }
 
-    /// <summary>How long a node may vouch for its primary view after it handed over a token that came back: token + consensus of the ring, after which whoever hears nothing has certainly given its ring up.</summary>
+    /// <summary>The duration of the quorum lease, counted from when the node forwarded a token that later came back. It equals the ring's token timeout plus its consensus timeout, after which a node that receives nothing has certainly left its ring.</summary>
     public TimeSpan Lease { get; init; } = TimeSpan.FromMilliseconds(2200);
 
-    /// <summary>A silent node counts as gone after this time; what nodes hold for their users is made of it. Zero: nothing is held.</summary>
+    /// <summary>The time after which a silent node is considered failed. The leases for resources and locks are derived from it. Zero means that no such leases are held.</summary>
     public TimeSpan LinkDown { get; init; }
 
-    /// <summary>The clocks of two nodes run alike but for one part in so many (time correction by chrony slews one by at most a twelfth, so that two slewed in opposite directions differ by 18 %). Others wait longer than a lease by this part of it.</summary>
+    /// <summary>The bound on clock drift, as a divisor: the clock rates of two nodes differ by at most 1/5. Nodes wait for a remote lease that fraction longer. (chrony slews a clock by at most 1/12, so two clocks slewed in opposite directions differ by 18 %.)</summary>
     public const int ClockMargin = 5;
 
     public WitnessAlgorithm Witness { get; init; }
 
-    /// <summary>Votes a witness adds: 1 for a fifty-fifty split; voters less one for last man standing, unless configured.</summary>
+    /// <summary>The witness's votes. Unless configured, 1 for ffsplit and the number of voters minus one for lms.</summary>
     public ulong WitnessVotes { get; init; }
 
-    /// <summary>Which witness it is: what one grants counts for no other.</summary>
+    /// <summary>Identifies the witness. A grant counts only under a configuration that names the same witness.</summary>
     public string WitnessName { get; init; } = "";
 }

@@ -2,34 +2,34 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>A member of a view as its report describes it.</summary>
-/// <param name="WaitsForAll">Its wait-for-all is armed: since its start it has met neither all nodes nor a running primary.</param>
-/// <param name="WasQuorate">It was quorate just before this view.</param>
-/// <param name="IsFresh">It has no record of ever having been in a primary view: a first start, or a lost disk.</param>
-/// <param name="IsOutdated">It does not know the rules by which the others decide, and counts for nothing.</param>
+/// <summary>A member of a view, as described by its quorum report.</summary>
+/// <param name="WaitsForAll">True if the node still waits for all: since it started, it has seen neither all nodes nor a running primary view.</param>
+/// <param name="WasQuorate">True if the node was quorate immediately before this view.</param>
+/// <param name="IsFresh">True if the node has no record of any primary view, because this is its first start or it lost its disk.</param>
+/// <param name="IsOutdated">True if the node does not support the cluster's protocol version. Its votes do not count.</param>
 public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool WasQuorate, bool IsFresh, bool IsOutdated = false)
 {
-    /// <summary>Number of the witness's newest grant to a primary view of which it knows.</summary>
+    /// <summary>The number of the latest witness grant to a primary view that this node knows of.</summary>
     public uint Grant { get; init; }
 
-    /// <summary>Of which nodes it does not know whether they were in a primary view before that.</summary>
+    /// <summary>The nodes that may have been in a primary view before <see cref="Grant"/> without this node's knowledge.</summary>
     public IReadOnlyList<NodeId> Unmet { get; init; } = [];
 }
 
-/// <summary>Everything a verdict depends on.</summary>
-/// <param name="Options">Settings for terms that name no electorate; <see cref="QuorumOptions.Self"/> does not matter.</param>
-/// <param name="Record">The newest of what the present members know.</param>
-/// <param name="Present">Members of the view, ascending.</param>
-/// <param name="IsWitnessGranted">A present member holds the witness's grant for this view.</param>
+/// <summary>The complete input of a quorum decision.</summary>
+/// <param name="Options">The options to use for a voting configuration that has no voter set. <see cref="QuorumOptions.Self"/> is ignored.</param>
+/// <param name="Record">The merged record of the present members.</param>
+/// <param name="Present">The members of the view, in ascending id order.</param>
+/// <param name="IsWitnessGranted">True if a present member holds the witness's grant for this view.</param>
 public sealed record QuorumQuestion(QuorumOptions Options, QuorumRecord Record, IReadOnlyList<PresentNode> Present, bool IsWitnessGranted)
 {
-    /// <summary>Members that hold the witness's grant: its votes go when the last of them does.</summary>
+    /// <summary>The members that hold the witness's grant. The witness's votes are lost with the last of them.</summary>
     public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
 
-    /// <summary>Whom the files of the present members name, in force or not.</summary>
+    /// <summary>The nodes listed in any present member's configuration file, whether or not that file is active.</summary>
     public IReadOnlyCollection<NodeId> InFiles { get; init; } = [];
 
-    /// <summary>The same when these members are gone.</summary>
+    /// <summary>Returns the input as it would be if the given members failed.</summary>
     public QuorumQuestion Without(IReadOnlyCollection<NodeId> lost) => this with
     {
         Present = [.. Present.Where(node => !lost.Contains(node.Node))],
@@ -37,7 +37,7 @@ public sealed record QuorumQuestion(QuorumOptions Options, QuorumRecord Record, 
         GrantedTo = [.. GrantedTo.Except(lost)],
     };
 
-    /// <summary>The same when all who are here have this file, and it is in force.</summary>
+    /// <summary>Returns the input as it would be if all present members had this file and it were committed.</summary>
     public QuorumQuestion GoingBy(Electorate file)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -51,8 +51,8 @@ public sealed record QuorumQuestion(QuorumOptions Options, QuorumRecord Record, 
         };
     }
 
-    /// <summary>As bytes, to be asked again elsewhere.</summary>
-    /// <param name="textAs">What stands there instead of each name and text; null: they do.</param>
+    /// <summary>Serializes the input so that the decision can be replayed elsewhere.</summary>
+    /// <param name="textAs">Replaces each name and text in the output; null keeps them.</param>
     public byte[] Encode(Func<string, string>? textAs = null)
     {
         var writer = new StateWriter();
@@ -75,7 +75,7 @@ public sealed record QuorumQuestion(QuorumOptions Options, QuorumRecord Record, 
         return writer.ToArray();
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote; null when it is not that.</summary>
+    /// <summary>Parses the output of <see cref="Encode"/>. Returns null if the input is malformed.</summary>
     public static QuorumQuestion? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);

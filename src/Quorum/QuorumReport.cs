@@ -1,34 +1,34 @@
 namespace Membership.Quorum;
 
-/// <summary>What a member tells the others of a view about itself.</summary>
-/// <param name="WaitsForAll">Wait-for-all is armed.</param>
-/// <param name="WasQuorate">It was quorate just before.</param>
-/// <param name="IsFresh">It has no record of a primary view.</param>
-/// <param name="Record">What it knows.</param>
+/// <summary>The state that a member sends to the others when a view has new members.</summary>
+/// <param name="WaitsForAll">True if the member still waits for all nodes.</param>
+/// <param name="WasQuorate">True if the member was quorate immediately before this view.</param>
+/// <param name="IsFresh">True if the member has no record of a primary view.</param>
+/// <param name="Record">The member's quorum record.</param>
 internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFresh, QuorumRecord Record)
 {
     private const byte WaitsForAllFlag = 1;
     private const byte WasQuorateFlag = 2;
     private const byte IsFreshFlag = 4;
 
-    /// <summary>What its file says; null: it runs an older version, which does not tell.</summary>
+    /// <summary>The voter set in the member's configuration file; null if the member runs an older version that does not send it.</summary>
     public Electorate? File { get; init; }
 
-    /// <summary>Writes it behind the head of a message, as older versions know it.</summary>
+    /// <summary>Writes the report after the message header, in the format that older versions understand.</summary>
     public void Write(StateWriter writer)
     {
         writer.Byte((byte)((WaitsForAll ? WaitsForAllFlag : 0) | (WasQuorate ? WasQuorateFlag : 0) | (IsFresh ? IsFreshFlag : 0)));
         writer.Record(Record);
     }
 
-    /// <summary>Writes all of it.</summary>
+    /// <summary>Writes the report including the voter sets and the member's file.</summary>
     public void WriteFull(StateWriter writer)
     {
         Write(writer);
         writer.Electorates(Record, File);
     }
 
-    /// <summary>Reads to the end of the message; null when it is malformed.</summary>
+    /// <summary>Reads a report from the rest of a message. Returns null if it is malformed.</summary>
     public static QuorumReport? Read(ref StateReader reader, bool isFull)
     {
         var flags = reader.Byte();
@@ -45,11 +45,11 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
         return new QuorumReport((flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record) { File = file };
     }
 
-    /// <summary>The newest of what all members know, and every change that is not known to be settled.</summary>
+    /// <summary>Merges the members' records. The result has the highest epoch, the newest committed configuration, and every pending configuration that is not known to be superseded.</summary>
     public static QuorumRecord Merge(IReadOnlyCollection<QuorumReport> reports)
     {
         var newest = QuorumRecord.Empty;
-        var named = QuorumTerms.Configured;   // the newest terms that name an electorate
+        var named = QuorumTerms.Configured;   // the newest configuration that has a voter set
         foreach (var report in reports)
         {
             if (report.Record.Epoch > newest.Epoch) newest = newest with { Epoch = report.Record.Epoch, Members = report.Record.Members };
@@ -58,13 +58,13 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
             newest = newest with { Earlier = newest.Earlier.Longer(report.Record.Earlier) };
         }
 
-        // Older versions do not name it. They are let in only where they have read what is in force.
+        // Older versions report no voter set. They are admitted to the ring only if their file matches the active one.
         newest = newest with { Terms = newest.Terms with { Electorate = newest.Terms.Electorate ?? named.Electorate, RulesNumber = reports.Max(static report => report.Record.Terms.RulesNumber) } };
         SortedSet<QuorumTerms> pending = new(Comparer<QuorumTerms>.Create(QuorumTerms.Compare));
         var highest = 0UL;
         foreach (var report in reports)
         {
-            // An operator may have lowered the expected votes; who has not heard of it does not count for the highest ever.
+            // An operator may have lowered the expected votes. Ignore the highest value of a member that missed that change.
             if (report.Record.Terms.IsSame(newest.Terms)) highest = Math.Max(highest, report.Record.HighestExpected);
             pending.UnionWith(report.Record.Pending.Where(terms => terms.Counter > newest.Terms.Counter || IsRival(terms, newest.Terms)));
             if (IsRival(report.Record.Terms, newest.Terms)) pending.Add(report.Record.Terms);
@@ -73,9 +73,9 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
         return newest with { Pending = [.. pending.TakeLast(QuorumRecord.PendingMax)], HighestExpected = highest };
     }
 
-    /// <summary>The record with an electorate for all of its terms. Where nobody has one that names it: what the files say, and where they differ all of it at once. Pending terms of an older version go by those in force.</summary>
-    /// <param name="record">What is known.</param>
-    /// <param name="files">At least one.</param>
+    /// <summary>Returns the record with a voter set in each of its configurations. If none was committed, the files supply it. If the files differ, the others become pending, so quorum is required under all of them. Pending configurations written by an older version get the active voter set.</summary>
+    /// <param name="record">The record to complete.</param>
+    /// <param name="files">The voter sets from the members' files; at least one.</param>
     public static QuorumRecord Found(QuorumRecord record, IEnumerable<Electorate> files)
     {
         SortedSet<Electorate> all = record.Terms.Electorate is { } known ? [known] : [.. files];
@@ -87,7 +87,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
         };
     }
 
-    /// <summary>Made apart from the others under the same number: neither is newer, so a side has to satisfy both.</summary>
+    /// <summary>Returns true if two configurations have the same number but different voter sets. They were created independently and neither is newer, so a partition needs quorum under both.</summary>
     private static bool IsRival(QuorumTerms terms, QuorumTerms newest) =>
         terms.Counter == newest.Counter && terms.Electorate is not null && newest.Electorate is not null && terms.Electorate != newest.Electorate;
 }

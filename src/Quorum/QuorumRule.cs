@@ -4,22 +4,22 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>The answer.</summary>
-/// <param name="Votes">Present and counting, a granted witness included.</param>
-/// <param name="Needed">For quorum.</param>
-/// <param name="Expected">Of the whole cluster, the witness included.</param>
-/// <param name="Reason">One sentence.</param>
-/// <param name="Flags">Words that name what applies.</param>
+/// <summary>The result of evaluating the quorum rule.</summary>
+/// <param name="Votes">The votes that are present and count, including those granted by the witness.</param>
+/// <param name="Needed">The votes required for quorum.</param>
+/// <param name="Expected">The expected votes of the whole cluster, including the witness.</param>
+/// <param name="Reason">A sentence that explains the result.</param>
+/// <param name="Flags">Keywords for the options and conditions that apply, such as two-node.</param>
 public sealed record QuorumVerdict(bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, string Reason, IReadOnlyList<string> Flags);
 
-/// <summary>Decides whether the members of a view may act. Pure: the same question has the same answer on every node.</summary>
+/// <summary>Decides whether the members of a view have quorum. This is a pure function: the same input gives the same result on every node.</summary>
 /// <remarks>
-/// docs/operating/quorum.md says it for operators. A side must hold a majority (or the tie-breaker's half) of the votes that count under the terms in
-/// force, and under all terms that were agreed to but may not be in force yet: so a change of terms cannot make two sides quorate (joint consensus).
+/// A partition needs a majority of the votes (or exactly half plus the tie-breaker node) under the committed configuration and under every pending one, which may have been committed elsewhere.
+/// This is joint consensus: a configuration change cannot make two partitions quorate. docs/operating/quorum.md describes the rule for operators.
 /// </remarks>
 public static class QuorumRule
 {
-    /// <summary>The verdict.</summary>
+    /// <summary>Decides quorum under the committed and all pending configurations, then applies wait-for-all.</summary>
     public static QuorumVerdict Decide(QuorumQuestion question)
     {
         var verdict = Under(question, question.Record.Terms);
@@ -27,21 +27,21 @@ public static class QuorumRule
         foreach (var pending in question.Record.Pending)
         {
             var other = Under(question, pending);
-            if (!other.IsQuorate) return other with { Reason = $"{other.Reason}; this counts a change of votes that was under way when the members separated" };
+            if (!other.IsQuorate) return other with { Reason = $"{other.Reason}; these numbers include a vote change that was pending when the members separated" };
         }
 
         return IsWaiting(question) ? Waiting(question, verdict) : verdict;
     }
 
-    /// <summary>The rules that some terms are about.</summary>
+    /// <summary>Returns the options of a configuration's voter set, or the input's options if it has none.</summary>
     private static QuorumOptions RulesOf(QuorumQuestion question, QuorumTerms terms) => terms.Electorate?.Rules ?? question.Options;
 
-    /// <summary>The verdict with every node present and no history: what a configuration comes to.</summary>
+    /// <summary>Decides quorum for the best case of these options: all nodes present, the witness's votes granted, and no history.</summary>
     public static QuorumVerdict Full(QuorumOptions options) => Decide(new QuorumQuestion(
         options, QuorumRecord.Empty, [.. options.Voters.Select(voter => new PresentNode(voter.Node, false, false, false))], options.Witness != WitnessAlgorithm.None));
 
-    /// <summary>The expected votes under some terms, the witness not included.</summary>
-    /// <remarks>Never below the votes that count, so that two halves cannot both have a majority.</remarks>
+    /// <summary>Returns the expected votes under a voting configuration, excluding the witness.</summary>
+    /// <remarks>The result is never below the sum of the votes that count. Otherwise two disjoint partitions could both have a majority.</remarks>
     public static ulong ExpectedUnder(QuorumOptions options, QuorumTerms terms, ulong highestExpected)
     {
         var sum = 0UL;
@@ -55,11 +55,11 @@ public static class QuorumRule
     {
         var options = RulesOf(question, terms);
 
-        // Out are nodes that could count elsewhere. Where nobody is elsewhere all count again, whatever an operator or a loss has made of the votes.
+        // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all votes count again.
         if (terms.RulesNumber > 0 && terms.Out.Count > 0 && IsWhole(question)) terms = terms with { Out = [] };
         var expected = ExpectedUnder(options, terms, question.Record.HighestExpected) + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
 
-        // A witness that is only coming, or going, cannot be asked: what the one in force says counts for no other.
+        // A grant counts only for configurations that name the active witness. The witness of another configuration has not been asked.
         var isGranted = question.IsWitnessGranted && options.WitnessName == RulesOf(question, question.Record.Terms).WitnessName;
         var votes = isGranted ? options.WitnessVotes : 0;
         var ignoresFresh = question.Present.Any(static node => node.IsFresh) && !(terms.RulesNumber > 0 ? IsWhole(question) : AreAllPresent(question, options));
@@ -70,7 +70,7 @@ public static class QuorumRule
 
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
 
-        // Where all who have votes have left in order, those who stay have none, and half of nothing decides nothing.
+        // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
         var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && (votes > 0 || terms.RulesNumber == 0);
         var decider = isTie ? Decider(options, terms.Last) : null;
         var isTieWon = decider is { } node && TryFind(question.Present, node, out var deciding) && Counts(deciding);
@@ -85,15 +85,16 @@ public static class QuorumRule
     }
 
     /// <summary>
-    /// Every node is here of which anybody here knows. A node without a record may have forgotten what it agreed to, and the one record beside it may be older than that: what it forgot can still be in its
-    /// file. So it counts when nobody is missing whom the terms, pending ones or any file name, or when a side that is quorate without it has taken it in.
+    /// Returns true if every node listed in the committed configuration, a pending one or any member's file is present. A fresh node may have lost a configuration that it acknowledged,
+    /// and the other members' records may be older than that. The lost configuration can still be in its file. Its votes therefore count only when this returns true,
+    /// or after a partition that is quorate without it has admitted it.
     /// </summary>
     private static bool IsWhole(QuorumQuestion question) =>
         question.Record.Pending.Prepend(question.Record.Terms).All(terms => AreAllPresent(question, RulesOf(question, terms))) && question.InFiles.All(node => TryFind(question.Present, node, out _));
 
     private static bool AreAllPresent(QuorumQuestion question, QuorumOptions options) => options.Voters.All(voter => TryFind(question.Present, voter.Node, out _));
 
-    /// <summary>Wait-for-all holds as long as every member here has just been started and somebody whose votes count was never seen.</summary>
+    /// <summary>Returns true if wait-for-all blocks quorum: every member is still waiting since its start, and a node whose votes count is absent.</summary>
     private static bool IsWaiting(QuorumQuestion question)
     {
         var terms = question.Record.Terms;
@@ -105,11 +106,11 @@ public static class QuorumRule
     private static QuorumVerdict Waiting(QuorumQuestion question, QuorumVerdict verdict) => verdict with
     {
         IsQuorate = false,
-        Reason = $"{verdict.Reason}; waiting for all: the daemons here have started and not yet seen every node, nor one that runs in a primary",
+        Reason = $"{verdict.Reason}; waiting for all nodes (wait_for_all): since they started, these daemons have seen neither all nodes nor a quorate partition",
         Flags = [.. verdict.Flags, "waiting-for-all"],
     };
 
-    /// <summary>The one node that decides an even split; null where none can.</summary>
+    /// <summary>Returns the node whose partition wins an even split, or null if no node qualifies.</summary>
     private static NodeId? Decider(QuorumOptions options, IReadOnlyList<NodeId> last)
     {
         if (last.Count == 0) return null;
@@ -160,17 +161,17 @@ public static class QuorumRule
     {
         var text = new StringBuilder(votes);
         Append(text, options.Voters.Where(voter => terms.VotesOf(voter) > 0 && !TryFind(question.Present, voter.Node, out _)), "missing");
-        Append(text, options.Voters.Where(voter => terms.Out.Contains(voter.Node) && !TryFind(question.Present, voter.Node, out _)), "absent and not counted (left, or given up)");
-        Append(text, options.Voters.Where(voter => terms.Out.Contains(voter.Node) && TryFind(question.Present, voter.Node, out _)), "here and not counted before the others take it in again");
+        Append(text, options.Voters.Where(voter => terms.Out.Contains(voter.Node) && !TryFind(question.Present, voter.Node, out _)), "absent and not counted (left cleanly or excluded from voting)");
+        Append(text, options.Voters.Where(voter => terms.Out.Contains(voter.Node) && TryFind(question.Present, voter.Node, out _)), "present but not counted until a quorate partition readmits it");
         if (ignoresFresh)
         {
             var fresh = question.Present.Where(node => node.IsFresh).Select(node => new Voter(node.Node, 0));
-            Append(text, fresh, "here and not counted for having no record of the cluster");
+            Append(text, fresh, "present but not counted (no saved cluster state)");
         }
 
-        Append(text, question.Present.Where(static node => node.IsOutdated).Select(static node => new Voter(node.Node, 0)), "here and not counted for running an older version: upgrade it");
+        Append(text, question.Present.Where(static node => node.IsOutdated).Select(static node => new Voter(node.Node, 0)), "present but not counted (older version, upgrade needed)");
         var listeners = question.Present.Where(node => options.Voters.All(voter => voter.Node != node.Node)).Select(node => new Voter(node.Node, 0));
-        Append(text, listeners, "here and not in the configuration in force");
+        Append(text, listeners, "present but not in the active configuration");
 
         if (options.Witness == WitnessAlgorithm.None) return text;
         var what = isWitnessGranted ? "are granted" : "are not granted";
@@ -187,7 +188,7 @@ public static class QuorumRule
 
     private static void Append(StringBuilder text, NodeId? decider, bool isHere)
     {
-        if (decider is not { } node) text.Append("; an even split, and the tie-breaker knows no node of an earlier primary view to decide it");
-        else text.Append(CultureInfo.InvariantCulture, $"; an even split, decided by node {node}, which is {(isHere ? "here" : "missing")}");
+        if (decider is not { } node) text.Append("; even split, and the tie-breaker has no node from an earlier primary view to decide it");
+        else text.Append(CultureInfo.InvariantCulture, $"; even split, decided by tie-breaker node {node}, which is {(isHere ? "present" : "missing")}");
     }
 }

@@ -3,21 +3,21 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>A configured node in a verdict.</summary>
+/// <summary>A configured node in a quorum state, with the votes that count for it and whether it is in the view.</summary>
 public readonly record struct QuorumMember(NodeId Node, ulong Votes, bool IsPresent);
 
-/// <summary>View and quorum as one record: what all members of the view say (invariant I32).</summary>
-/// <param name="View">The regular view the verdict is about; null before the first.</param>
-/// <param name="IsQuorate">This side may act.</param>
-/// <param name="Votes">Present, a granted witness included.</param>
-/// <param name="Needed">For quorum.</param>
-/// <param name="Expected">Of the whole cluster.</param>
-/// <param name="Reason">One sentence: which votes counted, which were missing.</param>
-/// <param name="Members">Every configured node, ascending.</param>
-/// <param name="Epoch">Number of the last primary view known here; rises by one with each view that became quorate.</param>
-/// <param name="IsSynchronizing">The reports of the members of the view are still under way; the verdict can only be "not quorate" or that of before.</param>
-/// <param name="WitnessGranted">The witness's votes are in <paramref name="Votes"/>.</param>
-/// <param name="Flags">Words that name what applies: wait-for-all, two-node, ...</param>
+/// <summary>A view and its quorum decision. All members of the view report the same state (invariant I32).</summary>
+/// <param name="View">The regular view that the state applies to; null before the first view.</param>
+/// <param name="IsQuorate">True if this partition has quorum.</param>
+/// <param name="Votes">The votes present, including those granted by the witness.</param>
+/// <param name="Needed">The votes required for quorum.</param>
+/// <param name="Expected">The expected votes of the whole cluster.</param>
+/// <param name="Reason">A sentence that states which votes counted and which were missing.</param>
+/// <param name="Members">All configured nodes, in ascending id order.</param>
+/// <param name="Epoch">The number of the last known primary view. It increases by one each time a view becomes quorate.</param>
+/// <param name="IsSynchronizing">True while the members' reports are being exchanged. Meanwhile quorum can be kept or lost, but not gained.</param>
+/// <param name="WitnessGranted">True if <paramref name="Votes"/> includes the witness's votes.</param>
+/// <param name="Flags">Keywords for the options and conditions that apply, such as wait-for-all or two-node.</param>
 public sealed record QuorumState(
     View? View,
     bool IsQuorate,
@@ -31,112 +31,112 @@ public sealed record QuorumState(
     bool WitnessGranted,
     IReadOnlyList<string> Flags)
 {
-    /// <summary>When the members of this view may act while nobody outside it can; renewed while the verdict stands. Null: not quorate, or at no time (one of two nodes alone).</summary>
+    /// <summary>The interval in which this view may act exclusively, renewed while it has quorum. Null without quorum, or if the view can never be exclusive (a single node in two-node mode).</summary>
     public QuorumLease? Lease { get; init; }
 
-    /// <summary>Members that hold the witness's grant, each by a session of its own.</summary>
+    /// <summary>The members that hold the witness's grant, each through its own session.</summary>
     public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
 
-    /// <summary>Number of the decision by which the witness gave this view its votes; 0: it has not. What follows the one of another view by one had no other side in between.</summary>
+    /// <summary>The number of the witness's grant to this view; 0 if there is none. If two views have consecutive numbers, no other partition had the votes in between.</summary>
     public uint Grant { get; init; }
 
-    /// <summary>For how long others may hold them: the longer of all times that may be in force somewhere.</summary>
+    /// <summary>The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.</summary>
     public LeaseTimes WaitsBy { get; init; }
 
-    /// <summary>Nodes of which each can be quorate all alone, by the terms or by others that may be in force elsewhere.</summary>
+    /// <summary>The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.</summary>
     public IReadOnlyCollection<NodeId> QuorateAlone { get; init; } = [];
 
     /// <summary>
-    /// Number of the rules by which all members decide about quorum, resources and locks. Members that apply one operation differently would have different tables, and each would start what its own gives it. So the number rises
-    /// in one place of the order, when every node knows the higher one, and never falls. 0: as versions decide that know no such number.
+    /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an operation differently would diverge and could start a resource twice.
+    /// The version therefore increases at one log position, once every node supports it, and never decreases. 0 is the behaviour of releases that predate protocol versions.
     /// </summary>
     public uint RulesNumber { get; init; }
 
-    /// <summary>An earlier view has begun to go over to newer rules, and another side may go by them already: nothing is decided by the old ones until this view has gone over too.</summary>
+    /// <summary>True if an earlier view started a protocol upgrade that another partition may have committed. No decisions are made under the old version until this view has committed the upgrade too.</summary>
     public bool AreRulesComing { get; init; }
 
-    /// <summary>Members of the view that do not know those rules: they have no part in any decision until they are upgraded.</summary>
+    /// <summary>The members that do not support the cluster's protocol version. They take part in no decision until they are upgraded.</summary>
     public IReadOnlyCollection<NodeId> Outdated { get; init; } = [];
 
-    /// <summary>One of those was quorate until this view, and its version knows no numbered rules: it never learns that it has no part here, and keeps what it has for as long as it is in the ring.</summary>
+    /// <summary>True if an outdated member was quorate until this view and predates protocol versions. Such a member never learns that it is excluded, and keeps what it holds while it stays in the ring.</summary>
     public bool HasUnawareMember { get; init; }
 
-    /// <summary>Nodes for which newer rules wait that this one knows: they run an older version, or are not here to say that they know them. Empty: the newest are in force.</summary>
+    /// <summary>The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if that version is already active.</summary>
     public IReadOnlyCollection<NodeId> RulesAwait { get; init; } = [];
 
-    /// <summary>Absent nodes that may have been in a primary view since the last one that any member of this view knows of: what must never run twice may be there. As it stands when the view becomes primary, the same at all members.</summary>
+    /// <summary>Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when the view becomes primary, identically on all members.</summary>
     public IReadOnlyCollection<NodeId> MayHaveActed { get; init; } = [];
 
-    /// <summary>The least era in which this view may go on, as the witness says; 0: it has said nothing.</summary>
+    /// <summary>The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.</summary>
     public uint LeastEra { get; init; }
 }
 
-/// <summary>A change asked for by an operator; takes effect in one place of the order at all members.</summary>
+/// <summary>A change requested by an operator. It takes effect at the same log position on all members.</summary>
 public abstract record QuorumChange
 {
     private QuorumChange()
     {
     }
 
-    /// <summary>Votes of one configured node.</summary>
+    /// <summary>Sets the votes of one configured node.</summary>
     public sealed record SetVotes(NodeId Node, ulong Votes) : QuorumChange;
 
-    /// <summary>Expected votes of the cluster.</summary>
+    /// <summary>Sets the cluster's expected votes.</summary>
     public sealed record SetExpected(ulong Votes) : QuorumChange;
 
-    /// <summary>The operator vouches that the missing nodes do not run.</summary>
+    /// <summary>Ends wait-for-all. The operator confirms that the missing nodes are not running.</summary>
     public sealed record CancelWaitForAll : QuorumChange;
 }
 
-/// <summary>What this node's session with the witness says about the view with this ring.</summary>
-/// <param name="Ring">The ring the witness was asked about.</param>
-/// <param name="IsGranted">Its votes count for this side.</param>
-/// <param name="Epoch">Rises with each decision of the witness.</param>
-/// <param name="Reason">One sentence.</param>
+/// <summary>The witness's response to this node about one ring.</summary>
+/// <param name="Ring">The ring that this node reported to the witness.</param>
+/// <param name="IsGranted">True if the witness's votes count for this partition.</param>
+/// <param name="Epoch">The grant number, which increases with each decision of the witness.</param>
+/// <param name="Reason">A sentence that explains the witness's decision.</param>
 public sealed record WitnessAnswer(RingId Ring, bool IsGranted, ulong Epoch, string Reason)
 {
-    /// <summary>Of a granted answer: above every era that another side with its votes may have had; 0: unknown.</summary>
+    /// <summary>For a grant, an era higher than any that another partition can have used with the witness's votes; 0 if unknown.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>Of a granted answer: from then on it counts no longer, by the clock of the node that has it.</summary>
+    /// <summary>For a grant, its expiry on the clock of the node that holds it.</summary>
     public Instant Until { get; init; } = Instant.Never;
 
-    /// <summary>Of a granted answer: number of the newest grant to a ring without this node; null: the witness does not know, because it has lost its disk or is an older version.</summary>
+    /// <summary>For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an older version.</summary>
     public ulong? Elsewhere { get; init; }
 }
 
-/// <summary>What quorum asks of its surroundings; executed in order.</summary>
+/// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>
 public interface IQuorumEffects
 {
-    /// <summary>Order this message (agreed) on quorum's own service. Always taken; lost only with this node.</summary>
+    /// <summary>Multicasts a message on the quorum service with agreed ordering. The message is always accepted, and is lost only if this node fails.</summary>
     void Submit(ReadOnlySpan<byte> payload);
 
-    /// <summary>The verdict changed, or the view it is about.</summary>
+    /// <summary>Reports that the quorum state or its view has changed.</summary>
     void Changed(QuorumState state);
 
-    /// <summary>The verdict stays; what replicated tables need to know beside it changed. Each node forgets longer times by its own clock, so this comes at other moments than at other members.</summary>
+    /// <summary>Reports a change in details that only the replicated tables need; the quorum decision is the same. Each node expires earlier lease durations by its own clock, so members get this call at different times.</summary>
     void DetailsChanged(QuorumState state)
     {
     }
 
-    /// <summary>What is in force for the whole cluster changed, or what its members' files say.</summary>
+    /// <summary>Reports that the active cluster configuration or a member's file has changed.</summary>
     void ConfigurationChanged(ClusterConfigurationState state)
     {
     }
 
-    /// <summary>Read this node's file again, then feed <see cref="QuorumNode.OnFileRead"/>.</summary>
+    /// <summary>Asks the host to reload this node's configuration file and then call <see cref="QuorumNode.OnFileRead"/>.</summary>
     void ReadFile()
     {
     }
 
-    /// <summary>The others count votes that are gone, and the word for it waits behind other messages: a new view makes them count anew.</summary>
+    /// <summary>Asks the host to re-form the ring. The other members still count an expired witness grant, and its withdrawal is stuck behind other messages. A new view makes them recount.</summary>
     void BeginAnew()
     {
     }
 
-    /// <summary>Make this durable, then feed <see cref="QuorumNode.OnPersisted"/>. Verdicts do not wait for it; changes of votes and expected votes do.</summary>
+    /// <summary>Asks the host to persist the record and then call <see cref="QuorumNode.OnPersisted"/>. Quorum decisions do not wait for the write, but changes of votes and expected votes do.</summary>
     void Persist(QuorumRecord record);
 
-    /// <summary>The change asked for with this tag took effect (null), or was refused and why.</summary>
+    /// <summary>Reports the result of the change with this tag. <paramref name="error"/> is null if it took effect, or else the reason for rejecting it.</summary>
     void ChangeDone(ulong tag, string? error);
 }

@@ -2,32 +2,32 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>Whose votes count and how many are expected, as changed while running. Immutable; numbered, the higher number wins where two sides meet.</summary>
-/// <param name="Counter">Number of these terms; 0 = nothing was ever changed.</param>
-/// <param name="Votes">Votes set by an operator, ascending by node; who is not in it has its configured ones.</param>
-/// <param name="Out">Nodes whose votes do not count until a quorate view has them again, ascending: those that left cleanly (allow-downscale), those
-/// given up (last-man-standing), those absent when an operator lowered the expected votes.</param>
-/// <param name="Expected">Expected votes set by an operator, the witness not included; 0 = as configured.</param>
-/// <param name="Last">Members of the last primary view, ascending, kept here only with a tie-breaker: it picks one of them.</param>
+/// <summary>An immutable, numbered voting configuration: whose votes count and how many are expected, including changes made at run time. When partitions merge, the higher number wins.</summary>
+/// <param name="Counter">The configuration number; 0 if nothing has ever been changed.</param>
+/// <param name="Votes">Votes overridden by an operator, in ascending node order. Other nodes have their configured votes.</param>
+/// <param name="Out">The nodes whose votes do not count until they rejoin a quorate view, in ascending order. They left cleanly (allow-downscale), were dropped
+/// (last-man-standing), or were absent when an operator lowered the expected votes.</param>
+/// <param name="Expected">The expected votes set by an operator, excluding the witness; 0 to use the configured value.</param>
+/// <param name="Last">The members of the last primary view, in ascending order. Stored only if a tie-breaker is configured, which picks one of them.</param>
 public sealed record QuorumTerms(
     ulong Counter, IReadOnlyList<Voter> Votes, IReadOnlyList<NodeId> Out, ulong Expected, IReadOnlyList<NodeId> Last)
 {
-    /// <summary>Where a witness has given its votes, the number of the grant stands above these bits of <see cref="Counter"/>.</summary>
+    /// <summary>The number of low bits of <see cref="Counter"/> that count changes within one witness grant. The higher bits hold the grant number.</summary>
     public const int NumberBitsOfGrant = 20;
 
-    /// <summary>As configured.</summary>
+    /// <summary>The initial configuration, with no run-time changes.</summary>
     public static readonly QuorumTerms Configured = new(0, [], [], 0, []);
 
-    /// <summary>Who counts, and by which rules. Null: as the files say; so it is before the first primary view, and in what an older version wrote.</summary>
+    /// <summary>The voters and quorum options. Null means that the configuration files apply, which is the case before the first primary view and in records written by older versions.</summary>
     public Electorate? Electorate { get; init; }
 
-    /// <summary>By which rules all decide; see <see cref="QuorumState.RulesNumber"/>.</summary>
+    /// <summary>The cluster protocol version. See <see cref="QuorumState.RulesNumber"/>.</summary>
     public uint RulesNumber { get; init; }
 
-    /// <summary>Nodes that could be quorate all alone by earlier terms and have not said in a primary view since that they have newer ones on their disks; ascending.</summary>
+    /// <summary>The nodes that could be quorate alone under an earlier configuration and have not acknowledged a newer one in a primary view, in ascending order.</summary>
     public IReadOnlyList<NodeId> Alone { get; init; } = [];
 
-    /// <summary>What a node weighs whether or not its votes count now.</summary>
+    /// <summary>Returns a node's votes with any operator override applied, even if the node is currently excluded.</summary>
     public ulong WeightOf(Voter voter)
     {
         foreach (var changed in Votes)
@@ -38,13 +38,13 @@ public sealed record QuorumTerms(
         return voter.Votes;
     }
 
-    /// <summary>The votes of a node that count.</summary>
+    /// <summary>Returns the votes that count for a node: 0 if it is excluded.</summary>
     public ulong VotesOf(Voter voter) => Out.Contains(voter.Node) ? 0 : WeightOf(voter);
 
-    /// <summary>These terms after the change to another electorate. What operators and losses changed holds on for the nodes of which both say the same.</summary>
-    /// <param name="file">Who counts then, and by which rules.</param>
-    /// <param name="rules">Those that these terms are about.</param>
-    /// <param name="present">Members of the view that changes them.</param>
+    /// <summary>Returns this configuration with a different voter set. Vote overrides and exclusions are kept for nodes on which the old and new voter sets agree.</summary>
+    /// <param name="file">The new voter set.</param>
+    /// <param name="rules">The options of the current voter set.</param>
+    /// <param name="present">The members of the view that makes the change.</param>
     public QuorumTerms GoingBy(Electorate file, QuorumOptions rules, IReadOnlyList<NodeId> present)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -62,14 +62,14 @@ public sealed record QuorumTerms(
         };
     }
 
-    /// <summary>True when both say the same, whatever their numbers.</summary>
+    /// <summary>Compares the content of two configurations, ignoring their numbers.</summary>
     public bool HasContentOf(QuorumTerms other) =>
         Electorate == other.Electorate && RulesNumber == other.RulesNumber && Expected == other.Expected && Votes.SequenceEqual(other.Votes) && Out.SequenceEqual(other.Out) && Last.SequenceEqual(other.Last) && Alone.SequenceEqual(other.Alone);
 
-    /// <summary>Same number and same content.</summary>
+    /// <summary>Compares both the number and the content of two configurations.</summary>
     public bool IsSame(QuorumTerms other) => Counter == other.Counter && HasContentOf(other);
 
-    /// <summary>Orders terms: by number; terms of one number (made by an operator on two sides) by what they say, the larger expectation first.</summary>
+    /// <summary>Orders configurations by number. Equal numbers can result from operator changes in two partitions and are ordered by content: by voter set, then with the higher expected votes winning.</summary>
     public static int Compare(QuorumTerms left, QuorumTerms right)
     {
         var order = left.Counter.CompareTo(right.Counter);
@@ -85,47 +85,47 @@ public sealed record QuorumTerms(
     private static int Compare(ReadOnlySpan<ulong> left, ReadOnlySpan<ulong> right) => left.SequenceCompareTo(right);
 }
 
-/// <summary>For how long something may be held: the verdict of quorum itself, and (by <see cref="QuorumOptions.LinkDown"/>) what nodes hold for their users.</summary>
+/// <summary>The durations of the two kinds of lease: the quorum lease, and the <see cref="QuorumOptions.LinkDown"/> time from which resource and lock leases are derived.</summary>
 public readonly record struct LeaseTimes(TimeSpan Lease, TimeSpan LinkDown)
 {
-    /// <summary>Of an electorate.</summary>
+    /// <summary>Returns the durations set in the given options.</summary>
     public static LeaseTimes Of(QuorumOptions rules) => new(rules.Lease, rules.LinkDown);
 
-    /// <summary>The longer of each.</summary>
+    /// <summary>Returns the longer value of each duration.</summary>
     public LeaseTimes Longer(LeaseTimes other) => new(Lease > other.Lease ? Lease : other.Lease, LinkDown > other.LinkDown ? LinkDown : other.LinkDown);
 
-    /// <summary>The shorter of each.</summary>
+    /// <summary>Returns the shorter value of each duration.</summary>
     public LeaseTimes Shorter(LeaseTimes other) => new(Lease < other.Lease ? Lease : other.Lease, LinkDown < other.LinkDown ? LinkDown : other.LinkDown);
 }
 
-/// <summary>What a node knows about quorum across its starts. Durable.</summary>
-/// <param name="Epoch">Number of the last primary view it took part in; 0 never.</param>
-/// <param name="Members">Members of that view, ascending.</param>
-/// <param name="Terms">The terms in force.</param>
-/// <param name="Pending">Terms that were agreed to but are not known to be in force: a side has to satisfy them too. Ascending, numbers above that of <paramref name="Terms"/>.</param>
-/// <param name="HighestExpected">Highest expected votes ever seen (expected-votes-tracking), the witness not included.</param>
+/// <summary>The quorum state that a node persists across restarts.</summary>
+/// <param name="Epoch">The number of the last primary view that the node was in; 0 if there was none.</param>
+/// <param name="Members">The members of that view, in ascending order.</param>
+/// <param name="Terms">The committed voting configuration.</param>
+/// <param name="Pending">Configurations that were agreed but are not known to be committed. A partition needs quorum under these too (joint consensus). In ascending order, numbered above <paramref name="Terms"/>.</param>
+/// <param name="HighestExpected">The highest expected votes ever seen (expected-votes-tracking), excluding the witness.</param>
 public sealed record QuorumRecord(
     ulong Epoch, IReadOnlyList<NodeId> Members, QuorumTerms Terms, IReadOnlyList<QuorumTerms> Pending, ulong HighestExpected)
 {
-    /// <summary>More terms than this are never pending; no further change is taken then.</summary>
+    /// <summary>The maximum number of pending configurations. Further changes are rejected at this limit.</summary>
     public const int PendingMax = 32;
 
-    /// <summary>Leases that somebody outside may still have under earlier rules; zero when those have run out.</summary>
+    /// <summary>Longer lease durations from earlier configurations, which a node outside the view may still be using; zero once those leases have expired.</summary>
     public LeaseTimes Earlier { get; init; }
 
-    /// <summary>Number of the newest grant of the witness to a primary view that this node, or one that it met in such a view, was in; 0: none, or written by earlier rules.</summary>
+    /// <summary>The number of the latest witness grant to a primary view that included this node, or a node that it later met in a primary view. 0 if there was none, or if the record was written under an earlier protocol version.</summary>
     public uint Grant { get; init; }
 
-    /// <summary>Nodes that may have been in a primary view before that grant of which those in it did not know, because it shared only the witness with them; ascending.</summary>
+    /// <summary>The nodes that may have been in a primary view before <see cref="Grant"/> that this node knows nothing about, because the two views shared only the witness. In ascending order.</summary>
     public IReadOnlyList<NodeId> Unmet { get; init; } = [];
 
-    /// <summary>Number of the newest rules that are, or may be, in force: who does not know them has no part in any decision.</summary>
+    /// <summary>The highest protocol version among the committed and pending configurations. A node that does not support it takes part in no decision.</summary>
     internal uint RulesNumber => Pending.Aggregate(Terms.RulesNumber, static (highest, terms) => Math.Max(highest, terms.RulesNumber));
 
-    /// <summary>What a node knows at its first start.</summary>
+    /// <summary>The record of a node on its first start.</summary>
     public static readonly QuorumRecord Empty = new(0, [], QuorumTerms.Configured, [], 0);
 
-    /// <summary>The record as bytes, for the disk; the layout is that of docs/protocol/wire.md, "Quorum".</summary>
+    /// <summary>Serializes the record for the state directory. See docs/protocol/wire.md, "Quorum", for the layout.</summary>
     public byte[] Encode()
     {
         var writer = new StateWriter();
@@ -134,7 +134,7 @@ public sealed record QuorumRecord(
         return writer.ToArray();
     }
 
-    /// <summary>Reads what <see cref="Encode"/> wrote; null when it is not that. An older version wrote no electorates.</summary>
+    /// <summary>Parses the output of <see cref="Encode"/>, or an older record without voter sets. Returns null if the input is malformed.</summary>
     public static QuorumRecord? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);

@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace Membership.Quorum;
 
-/// <summary>Names contradictory quorum settings before they take effect.</summary>
+/// <summary>Detects contradictory quorum settings before they take effect.</summary>
 public static class QuorumValidator
 {
-    /// <summary>All mistakes of the settings, one sentence each with the remedy; empty when they can be used. <c>Key</c> is the path in the configuration, for example <c>quorum.mode</c>.</summary>
+    /// <summary>Returns every error in the settings, each with its fix; empty if the settings are valid. <c>Key</c> is the configuration path, for example <c>quorum.mode</c>.</summary>
     public static IReadOnlyList<(string Key, string Mistake)> Check(QuorumOptions options)
     {
         List<(string, string)> mistakes = [];
         if (options.Voters.Any(voter => voter.Votes > QuorumOptions.VotesMax) || options.WitnessVotes > QuorumOptions.VotesMax)
         {
-            mistakes.Add(("quorum", $"has more than {QuorumOptions.VotesMax} votes for one node or the witness. Write smaller votes; only their proportion matters."));
+            mistakes.Add(("quorum", $"gives a node or the witness more than {QuorumOptions.VotesMax} votes. Use smaller numbers; only their ratio matters."));
             return mistakes;
         }
 
@@ -21,24 +21,24 @@ public static class QuorumValidator
         return mistakes;
     }
 
-    /// <summary>What is allowed but deserves a word: a tie-breaker with an odd number of votes, two nodes without a witness, ...</summary>
+    /// <summary>Returns warnings for settings that are valid but risky or useless, such as two nodes without a witness, or a tie-breaker with an odd number of votes.</summary>
     public static IReadOnlyList<(string Key, string Warning)> Warnings(QuorumOptions options)
     {
         List<(string, string)> warnings = [];
         var sum = Sum(options);
         var isTwoNode = options.Mode == QuorumMode.TwoNode;
         if (isTwoNode && !options.WaitForAll)
-            warnings.Add(("quorum.wait_for_all", "is false in mode two-node: a node that starts alone is quorate at once, also while the other one runs behind a cut cable. Delete the line (default true)."));
+            warnings.Add(("quorum.wait_for_all", "is false in two-node mode: a node that starts alone has quorum immediately, even if the other node is running in another partition (split brain). Delete the line (default true)."));
         if (isTwoNode)
-            warnings.Add(("quorum.mode", "is two-node: when the cable between the nodes is cut both are quorate, and only fencing keeps them from acting at once. A witness with algorithm ffsplit avoids that."));
+            warnings.Add(("quorum.mode", "is two-node: if the link between the nodes fails, both keep quorum, and only fencing prevents split brain. A witness with algorithm ffsplit avoids this."));
         if (!isTwoNode && options.Voters.Count == 2 && options.Witness == WitnessAlgorithm.None && options.TieBreaker == TieBreakerKind.None)
-            warnings.Add(("quorum", "is the majority of two nodes: the loss of either one is the loss of quorum. Add a witness with algorithm ffsplit, a third node, or see mode: two-node."));
+            warnings.Add(("quorum", "requires a majority of two nodes, so quorum is lost when either node fails. Add a witness with algorithm ffsplit, add a third node, or consider mode: two-node."));
         if (options.TieBreaker != TieBreakerKind.None && sum % 2 == 1 && options.Mode != QuorumMode.LastManStanding && !options.AllowDownscale)
-            warnings.Add(("quorum.tie_breaker", string.Create(CultureInfo.InvariantCulture, $"is never asked: {sum} votes do not split evenly. Delete the line.")));
+            warnings.Add(("quorum.tie_breaker", string.Create(CultureInfo.InvariantCulture, $"has no effect: {sum} votes cannot split evenly. Delete the line.")));
         if (options.Mode == QuorumMode.LastManStanding && !options.WaitForAll)
-            warnings.Add(("quorum.mode", "is last-man-standing without wait_for_all: nodes that lost their state directories could form a second quorate side. Write wait_for_all: true."));
+            warnings.Add(("quorum.mode", "is last-man-standing without wait_for_all: nodes that lost their state directories could form a second quorate partition (split brain). Set wait_for_all: true."));
         if (options.Witness == WitnessAlgorithm.FiftyFiftySplit && sum % 2 == 1)
-            warnings.Add(("quorum.witness.algorithm", string.Create(CultureInfo.InvariantCulture, $"is ffsplit, but {sum} votes do not split evenly: the witness adds one more that has to be reached. Use it with an even number, or write lms.")));
+            warnings.Add(("quorum.witness.algorithm", string.Create(CultureInfo.InvariantCulture, $"is ffsplit, but {sum} votes cannot split evenly, so the witness only raises the votes needed for quorum. Use ffsplit with an even number of votes, or use lms.")));
         return warnings;
     }
 
@@ -46,37 +46,37 @@ public static class QuorumValidator
     {
         var isTwoNode = options.Mode == QuorumMode.TwoNode;
         if (isTwoNode && options.Voters.Count != 2)
-            mistakes.Add(("quorum.mode", $"is two-node, but there {(options.Voters.Count == 1 ? "is 1 node" : $"are {options.Voters.Count} nodes")}. Write majority, or configure exactly two nodes."));
+            mistakes.Add(("quorum.mode", $"is two-node, but there {(options.Voters.Count == 1 ? "is 1 node" : $"are {options.Voters.Count} nodes")}. Use majority, or configure exactly two nodes."));
         if (isTwoNode && options.Voters.Count == 2 && (options.Voters[0].Votes != options.Voters[1].Votes || options.Voters[0].Votes == 0))
-            mistakes.Add(("quorum.mode", "is two-node, but the nodes' votes are not equal and above 0. Delete the votes lines (default 1)."));
+            mistakes.Add(("quorum.mode", "is two-node, which requires both nodes to have the same number of votes, above 0. Delete the votes lines (default 1)."));
         if (isTwoNode && options.TieBreaker != TieBreakerKind.None)
-            mistakes.Add(("quorum.tie_breaker", "stands beside mode two-node, where either half goes on. Delete one of them: with mode majority a tie-breaker lets one chosen half go on."));
+            mistakes.Add(("quorum.tie_breaker", "conflicts with two-node mode, in which both nodes keep quorum after a split. Delete one of the two settings. With mode majority, a tie-breaker lets only the chosen node keep quorum."));
         if (isTwoNode && (options.AllowDownscale || options.ExpectedVotes is not null || options.TrackExpectedVotes))
-            mistakes.Add(("quorum.mode", "is two-node, where expected votes mean nothing. Delete allow_downscale, expected_votes and expected_votes_tracking, or write majority."));
+            mistakes.Add(("quorum.mode", "is two-node, which does not use expected votes. Delete allow_downscale, expected_votes and expected_votes_tracking, or use majority."));
         if (options.Mode == QuorumMode.LastManStanding && options.AllowDownscale)
-            mistakes.Add(("quorum.allow_downscale", "stands beside mode last-man-standing, which lowers the expected votes after every loss anyway. Delete the line."));
+            mistakes.Add(("quorum.allow_downscale", "conflicts with last-man-standing mode, which already lowers the expected votes after each node failure. Delete the line."));
         if (options.TieBreaker == TieBreakerKind.List && options.TieBreakerNodes.Any(node => options.Voters.All(voter => voter.Node != node)))
-            mistakes.Add(("quorum.tie_breaker", "names a node that is not configured. Write names from nodes."));
+            mistakes.Add(("quorum.tie_breaker", "lists a node that is not configured. Use names from the nodes section."));
         if (options.Mode == QuorumMode.LastManStanding && options.LastManStandingWindow <= TimeSpan.Zero)
-            mistakes.Add(("quorum.last_man_standing_window", "is not above 0. Delete the line (default 10s)."));
+            mistakes.Add(("quorum.last_man_standing_window", "must be greater than 0. Delete the line (default 10s)."));
     }
 
     private static void CheckExpected(QuorumOptions options, List<(string, string)> mistakes)
     {
         var sum = Sum(options);
-        if (sum == 0) mistakes.Add(("quorum", "has no votes at all, so that there is never quorum. Give at least one node votes: 1."));
+        if (sum == 0) mistakes.Add(("quorum", "has no votes, so the cluster can never have quorum. Set votes: 1 on at least one node."));
         var tracksFalling = options.TrackExpectedVotes && (options.AllowDownscale || options.Mode == QuorumMode.LastManStanding);
         if (tracksFalling)
-            mistakes.Add(("quorum.expected_votes_tracking", "keeps the expected votes at their highest, while allow_downscale or last-man-standing lowers them. Delete one of them."));
+            mistakes.Add(("quorum.expected_votes_tracking", "keeps the expected votes at their highest value, but allow_downscale or last-man-standing lowers them. Delete one of these settings."));
         if (options.ExpectedVotes is not { } expected) return;
         if (options.Mode == QuorumMode.LastManStanding)
-            mistakes.Add(("quorum.expected_votes", "stands beside mode last-man-standing, which lowers the expected votes to those left. Delete the line."));
+            mistakes.Add(("quorum.expected_votes", "conflicts with last-man-standing mode, which lowers the expected votes to those of the remaining nodes. Delete the line."));
         if (expected > QuorumOptions.ExpectedMax)
-            mistakes.Add(("quorum.expected_votes", $"is {expected}, above {QuorumOptions.ExpectedMax}. Write a smaller number."));
+            mistakes.Add(("quorum.expected_votes", $"is {expected}, above the limit of {QuorumOptions.ExpectedMax}. Use a smaller number."));
         else if (expected < sum && !options.AllowDownscale)
-            mistakes.Add(("quorum.expected_votes", $"is {expected}, below the {sum} votes of the nodes: two halves could both have quorum. Raise it, or delete the line (default {sum})."));
+            mistakes.Add(("quorum.expected_votes", $"is {expected}, below the {sum} votes of the nodes, so two partitions could both have quorum (split brain). Raise it, or delete the line (default {sum})."));
         else if (QuorumRule.Full(options) is { IsQuorate: false } full && options.Mode != QuorumMode.TwoNode)
-            mistakes.Add(("quorum.expected_votes", $"is {expected}: with all nodes there are {full.Votes} votes, and {full.Needed} are needed, so that there is never quorum. Lower it, or delete the line (default {sum})."));
+            mistakes.Add(("quorum.expected_votes", $"is {expected}, so quorum needs {full.Needed} votes, but all nodes together have only {full.Votes}. Lower it, or delete the line (default {sum})."));
     }
 
     private static void CheckWitness(QuorumOptions options, List<(string, string)> mistakes)
@@ -84,24 +84,24 @@ public static class QuorumValidator
         if (options.Witness == WitnessAlgorithm.None) return;
         var beside = new[]
         {
-            (options.Mode == QuorumMode.TwoNode, "mode two-node, where either half goes on without asking. Write mode: majority"),
-            (options.Mode == QuorumMode.LastManStanding, "mode last-man-standing; the witness's algorithm lms does that without its waiting. Write mode: majority"),
-            (options.TieBreaker != TieBreakerKind.None, "a tie_breaker, so that an even split would be decided twice. Delete quorum.tie_breaker; the witness has its own"),
-            (options.AllowDownscale, "allow_downscale, so that the votes of the witness would come to outweigh the nodes'. Delete allow_downscale"),
+            (options.Mode == QuorumMode.TwoNode, "two-node mode, in which both nodes keep quorum without asking the witness. Set mode: majority"),
+            (options.Mode == QuorumMode.LastManStanding, "last-man-standing mode. The witness algorithm lms has the same effect without the waiting window. Set mode: majority"),
+            (options.TieBreaker != TieBreakerKind.None, "tie_breaker, because both would decide an even split. Delete quorum.tie_breaker; the witness has its own"),
+            (options.AllowDownscale, "allow_downscale, because the witness's votes could come to outweigh those of the nodes. Delete allow_downscale"),
         };
         foreach (var (applies, what) in beside)
         {
-            if (applies) mistakes.Add(("quorum.witness", $"stands beside {what}."));
+            if (applies) mistakes.Add(("quorum.witness", $"conflicts with {what}."));
         }
 
         var sum = Sum(options);
-        if (options.WitnessVotes == 0) mistakes.Add(("quorum.witness.votes", "is 0, so that the witness decides nothing. Delete the line."));
+        if (options.WitnessVotes == 0) mistakes.Add(("quorum.witness.votes", "is 0, so the witness has no effect. Delete the line."));
         else if (options.Witness == WitnessAlgorithm.FiftyFiftySplit && options.WitnessVotes != 1)
-            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}; with algorithm ffsplit the witness has 1 vote, just what an even half lacks. Delete the line."));
+            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}, but with algorithm ffsplit the witness must have exactly 1 vote, enough to break an even split. Delete the line."));
         else if (options.WitnessVotes > sum)
-            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}, above the {sum} votes of all nodes: the witness alone would be quorum. Delete the line."));
+            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}, more than the {sum} votes of all nodes, so the witness alone would form a quorum. Delete the line."));
         else if (options.WitnessVotes == sum)
-            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}, as many as all nodes have: without the witness there would never be quorum. Delete the line."));
+            mistakes.Add(("quorum.witness.votes", $"is {options.WitnessVotes}, as many as all nodes have together, so the cluster could never have quorum without the witness. Delete the line."));
     }
 
     private static ulong Sum(QuorumOptions options) => options.Voters.Aggregate(0UL, (sum, voter) => sum + voter.Votes);

@@ -2,64 +2,64 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>Kinds of messages of quorum's service.</summary>
+/// <summary>The message types of the quorum service.</summary>
 internal enum QuorumMessageKind : byte
 {
-    /// <summary>What a member knows, once per view with members that joined.</summary>
+    /// <summary>A member's quorum record, sent once in each view that has new members.</summary>
     Report = 1,
 
-    /// <summary>A change is asked for.</summary>
+    /// <summary>A proposal to change the voting configuration or to end wait-for-all.</summary>
     Propose = 2,
 
-    /// <summary>The sender has made the named pending terms durable.</summary>
+    /// <summary>The sender has persisted the pending configuration with the given number.</summary>
     Acknowledge = 3,
 
-    /// <summary>What the witness said to the sender about this view.</summary>
+    /// <summary>Announces whether the sender holds the witness's grant for this view.</summary>
     Witness = 4,
 
-    /// <summary>As <see cref="Report"/>, with electorates and the sender's file. Older versions pass it over; for them a plain report follows.</summary>
+    /// <summary>A <see cref="Report"/> that also has the voter sets and the sender's file. Older versions ignore it, so a plain report follows for them.</summary>
     FullReport = 5,
 
-    /// <summary>The sender has read its file again.</summary>
+    /// <summary>The sender has reloaded its configuration file.</summary>
     File = 6,
 
-    /// <summary>The newest number of terms that the witness has on its disk, as it told the sender.</summary>
+    /// <summary>The highest configuration number that the witness has persisted, as reported to the sender.</summary>
     WitnessTerms = 7,
 
-    /// <summary>An operator asks every member to read its file again.</summary>
+    /// <summary>An operator asks every member to reload its configuration file.</summary>
     ReadFiles = 8,
 
-    /// <summary>Number of the newest rules that the sender knows, and of those it goes by. Said before its report; older versions pass it over, and never say it.</summary>
+    /// <summary>The sender's highest supported protocol version and the version that it uses. Sent before the report. Older versions ignore this message and never send it.</summary>
     Rules = 9,
 
-    /// <summary>Before a <see cref="Witness"/> that says "granted": the newest grant to a ring without the sender. Only where newer rules are in force.</summary>
+    /// <summary>The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a grant, from protocol version 1 on.</summary>
     Elsewhere = 10,
 }
 
-/// <summary>What a proposal asks for.</summary>
+/// <summary>The kind of change that a proposal requests.</summary>
 internal enum ProposalKind : byte
 {
     SetVotes = 1,
     SetExpected = 2,
     CancelWaitForAll = 3,
 
-    /// <summary>The last-man-standing window has passed: give up who is absent.</summary>
+    /// <summary>Excludes the absent voters, because the last-man-standing window has elapsed.</summary>
     GiveUpAbsent = 4,
 
-    /// <summary>This node left cleanly: its votes no longer count.</summary>
+    /// <summary>Excludes the votes of the given node, which left cleanly.</summary>
     Downscale = 5,
 
-    /// <summary>The sender has waited for all as long as it is to: nobody here waits on.</summary>
+    /// <summary>Ends wait-for-all on all members, because the sender's start wait has elapsed.</summary>
     EndWait = 6,
 
-    /// <summary>An operator vouches that a node is down which would be waited for. Only where newer rules are in force.</summary>
+    /// <summary>An operator confirms that a node is down, so the cluster stops waiting for it. Used from protocol version 1 on.</summary>
     ConfirmDown = 7,
 }
 
-/// <summary>The record of quorum in messages and on disk. What is read is checked: length, counts, order and limits.</summary>
+/// <summary>Serializes the quorum record for messages and for disk. The readers validate lengths, counts, order and limits.</summary>
 internal static class QuorumFields
 {
-    /// <summary>Number, three empty lists, expected votes.</summary>
+    /// <summary>The minimum size of a serialized voting configuration: its number, three empty lists and the expected votes.</summary>
     private const int TermsBytesMin = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1;
 
     public static void Record(this StateWriter writer, QuorumRecord record)
@@ -72,7 +72,7 @@ internal static class QuorumFields
         writer.UInt64(record.HighestExpected);
     }
 
-    /// <summary>A record, or null where it is not one.</summary>
+    /// <summary>Reads a quorum record. Returns null if it is malformed.</summary>
     public static QuorumRecord? Record(this ref StateReader reader)
     {
         var epoch = reader.UInt64();
@@ -122,14 +122,14 @@ internal static class QuorumFields
         return new QuorumTerms(counter, votes, absent, expected, reader.FewNodes());
     }
 
-    /// <summary>Nodes in ascending order, at most as many as a cluster has.</summary>
+    /// <summary>Writes a one-byte count and the node ids. The list must be in ascending order and no longer than the maximum cluster size.</summary>
     public static void FewNodes(this StateWriter writer, IReadOnlyList<NodeId> nodes)
     {
         writer.Byte((byte)nodes.Count);
         foreach (var node in nodes) writer.Node(node);
     }
 
-    /// <summary>What <see cref="FewNodes(StateWriter, IReadOnlyList{NodeId})"/> wrote.</summary>
+    /// <summary>Reads a list written by <see cref="FewNodes(StateWriter, IReadOnlyList{NodeId})"/>.</summary>
     public static NodeId[] FewNodes(this ref StateReader reader)
     {
         var nodes = ArrayOf<NodeId>(Few(ref reader, NodeTable.Max, sizeof(ushort)));
@@ -142,7 +142,7 @@ internal static class QuorumFields
         return nodes;
     }
 
-    /// <summary>How many follow, told in one byte; zero after a failure.</summary>
+    /// <summary>Reads and validates a one-byte element count. Returns zero on failure.</summary>
     private static int Few(ref StateReader reader, int max, int bytesEach)
     {
         var count = reader.CountOf(reader.Byte(), bytesEach);

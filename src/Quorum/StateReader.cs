@@ -5,21 +5,21 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>Reads what <see cref="StateWriter"/> wrote. Checks every length against what is there and remembers a failure instead of throwing.</summary>
+/// <summary>Reads the format of <see cref="StateWriter"/>. Checks every length against the remaining input, and records a failure instead of throwing.</summary>
 public ref struct StateReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    /// <summary>Number of the rules that this was written by; see <see cref="QuorumState.RulesNumber"/>.</summary>
+    /// <summary>The protocol version that the input was written for. See <see cref="QuorumState.RulesNumber"/>.</summary>
     public uint Rules { get; set; }
 
-    /// <summary>Something was missing or made no sense; what was read since is worth nothing.</summary>
+    /// <summary>True if the input was truncated or invalid. Values read after the failure are meaningless.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Everything was read and nothing failed.</summary>
+    /// <summary>True if the whole input has been read without a failure.</summary>
     public readonly bool IsComplete => !HasFailed && _rest.IsEmpty;
 
-    /// <summary>What was read makes no sense.</summary>
+    /// <summary>Marks the input as invalid and discards the rest of it.</summary>
     public void Fail()
     {
         HasFailed = true;
@@ -76,10 +76,10 @@ public ref struct StateReader(ReadOnlySpan<byte> bytes)
         return default;
     }
 
-    /// <summary>How many things of at least so many bytes follow.</summary>
+    /// <summary>Reads a 16-bit element count and validates it with <see cref="CountOf"/>.</summary>
     public int Count(int bytesEach) => CountOf(UInt16(), bytesEach);
 
-    /// <summary>A number of things of at least so many bytes: never more than there are bytes for, so that a number alone takes no memory.</summary>
+    /// <summary>Returns the count if the remaining input can hold that many elements of the given minimum size; otherwise fails. This stops a corrupt count from causing a large allocation.</summary>
     public int CountOf(int count, int bytesEach)
     {
         if (count * bytesEach <= _rest.Length) return count;

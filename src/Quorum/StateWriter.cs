@@ -5,23 +5,23 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>Writes what members tell each other and what is kept on disk: little-endian numbers, texts and lists with their length before them.</summary>
+/// <summary>Serializes messages between members and records on disk. Numbers are little-endian; strings and lists are prefixed with their length.</summary>
 public sealed class StateWriter
 {
     private readonly List<byte> _bytes = [];
 
-    /// <summary>Number of the rules that whoever reads this goes by; see <see cref="QuorumState.RulesNumber"/>.</summary>
+    /// <summary>The protocol version that the reader will use. See <see cref="QuorumState.RulesNumber"/>.</summary>
     public uint Rules { get; init; }
 
-    /// <summary>What is written instead of each text; null: the text itself.</summary>
+    /// <summary>Replaces each string before it is written; null writes strings unchanged.</summary>
     public Func<string, string>? TextAs { get; init; }
 
-    /// <summary>Bytes so far.</summary>
+    /// <summary>The number of bytes written so far.</summary>
     public int Length => _bytes.Count;
 
     public byte[] ToArray() => [.. _bytes];
 
-    /// <summary>What another writer has written.</summary>
+    /// <summary>Appends bytes that are already serialized, without a length prefix.</summary>
     public void Raw(ReadOnlySpan<byte> bytes) => _bytes.AddRange(bytes);
 
     public void Byte(byte value) => _bytes.Add(value);

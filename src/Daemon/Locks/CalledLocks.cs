@@ -8,18 +8,18 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Locks of programs that hold no call open. Their sessions live as long as they ask for time, at this node or another one.</summary>
-/// <param name="host">The ring thread, which has the locks.</param>
-/// <param name="feed">Brings what it says.</param>
-/// <param name="names">Of sessions.</param>
-/// <param name="programs">Counts them.</param>
-/// <param name="time">For waiting.</param>
+/// <summary>Serves locks to clients that use unary calls instead of a stream. Their sessions live as long as they renew their leases, at this node or another one.</summary>
+/// <param name="host">The ring thread, which owns the lock manager.</param>
+/// <param name="feed">Routes lock events to the sessions.</param>
+/// <param name="names">Issues and verifies session names.</param>
+/// <param name="programs">Limits the number of lock clients.</param>
+/// <param name="time">The clock for timeouts.</param>
 internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames names, StreamGate programs, TimeProvider time)
 {
-    /// <summary>While a call waits for its lock its session has time: so often it is asked for.</summary>
+    /// <summary>The interval at which the daemon renews a session on the client's behalf while a call waits for its lock.</summary>
     private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(50);
 
-    private const string TakenAway = "this node was cut off from the cluster, or an operator took the locks away";
+    private const string TakenAway = "this node was partitioned from the cluster, or an operator revoked the locks";
 
     private readonly ConcurrentDictionary<string, Lazy<Task<CalledProgram>>> _coming = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, CalledProgram> _sessions = new(StringComparer.Ordinal);
@@ -41,18 +41,18 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
 
             if (told is null) await ReleaseAsync(program, acquire.Request);
             program.Forget(acquire.Request);
-            if (request.Session.Length == 0) await CloseAsync(program, isKnown: true);   // who only asks again and again leaves nothing behind
+            if (request.Session.Length == 0) await CloseAsync(program, isKnown: true);   // a client that only polls must not leave sessions behind
             var refused = told?.Refused ?? new Proto.LockRefused { Request = acquire.Request, Reason = Proto.LockRefusal.Busy, Message = NotFree(program, request.WaitMs) };
             return new Proto.TryLockResponse { Session = program.Name, Request = acquire.Request, Refused = refused };
         }
         catch (OperationCanceledException)
         {
-            await ReleaseAsync(program, acquire.Request);   // nobody would know that it has the lock
+            await ReleaseAsync(program, acquire.Request);   // the caller is gone and would never learn of a grant
             throw;
         }
     }
 
-    /// <summary>The caller of <see cref="TryAsync"/> has gone without the answer.</summary>
+    /// <summary>Releases a lock whose grant could not be delivered, because the caller of <see cref="TryAsync"/> has disconnected.</summary>
     public async Task GiveBackAsync(Proto.TryLockResponse unheard)
     {
         if (_sessions.TryGetValue(unheard.Session, out var program)) await ReleaseAsync(program, unheard.Request);
@@ -72,7 +72,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         else await CloseAsync(program, isKnown: false);
     }
 
-    /// <summary>Says it in the order, in a session that has time from now on: the one of this name, or a new one where that has ended with nothing.</summary>
+    /// <summary>Renews the named session and submits the request to the total order. Opens a new session if none is named, or if the named one ended without holding locks.</summary>
     private async Task<(CalledProgram Program, Task<Proto.HoldResponse> Answer, Instant Began)> AskAsync(string session, ulong number, Proto.LockAcquire acquire)
     {
         while (true)
@@ -83,7 +83,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
                 loop =>
                 {
                     if (!Speak(loop, program)) return (Instant?)null;
-                    if (number > 0 && program.HasGivenBack(number)) program.Refuse(number, Proto.LockRefusal.Invalid, $"lock {number} was given back before it was asked for");
+                    if (number > 0 && program.HasGivenBack(number)) program.Refuse(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
                     else LockHearing.Hear(loop.Node, loop.Now, loop, program.Session, program, new Proto.HoldRequest { Acquire = acquire });
                     return loop.Now;
                 },
@@ -94,7 +94,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         }
     }
 
-    /// <summary>The program has time from now on. False: its session is over.</summary>
+    /// <summary>Renews the client's session. Returns false if the session has ended.</summary>
     private static bool Speak(RingLoop loop, CalledProgram program)
     {
         if (loop.Node.ExtendLocks(loop.Now, program.Session, loop) is not { } until) return false;
@@ -103,8 +103,8 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
     }
 
     /// <summary>
-    /// Null: it was not free in time. The first answer to a question that does not wait comes when it is known whether the lock is free. A program that has nothing has time as long as it waits; one that has locks has to ask for more
-    /// meanwhile: it may be frozen.
+    /// Waits for the response to a lock request, and returns null on timeout. A try-lock has no timeout and is answered once it is known whether the lock is free.
+    /// A client without locks is renewed automatically while it waits. A client that holds other locks must renew them itself, because it may be frozen.
     /// </summary>
     private async Task<Proto.HoldResponse?> WaitAsync(CalledProgram program, ulong request, Task<Proto.HoldResponse> answer, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -120,7 +120,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         return await answer;
     }
 
-    /// <summary>For how long a program may use a lock that it has just got: from when its question came, and from now on.</summary>
+    /// <summary>Returns how long the client may use a newly granted lock, in milliseconds: counted from the arrival of its request, and counted from now.</summary>
     private async Task<(uint Run, uint Left)> TimeOfAsync(CalledProgram program, ulong request, Instant began, CancellationToken cancellationToken)
     {
         var (run, left) = await host.ActAsync(
@@ -130,13 +130,13 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
                 return program.HasLeft ? default : (program.Until - began, program.Until - loop.Now);
             },
             cancellationToken).OrStopped();
-        return program.End is null && left.TotalMilliseconds >= 1 ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds) : throw LockErrors.Lost(program.End ?? (program.HasLeft ? "another call of this program has given all of them back" : TakenAway));
+        return program.End is null && left.TotalMilliseconds >= 1 ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds) : throw LockErrors.Lost(program.End ?? (program.HasLeft ? "another call of this client has released all its locks" : TakenAway));
     }
 
     private static string NotFree(CalledProgram program, uint waitMs) =>
-        program.HasSomething ? "it was not free, and this session did not ask for time for its other locks while it waited (ExtendLocks)" : $"it was not free within {waitMs} ms";
+        program.HasSomething ? "the lock was not free, and the session did not renew its other locks while waiting (call ExtendLocks)" : $"the lock was not free within {waitMs} ms";
 
-    /// <summary>On the ring thread it is one step: a grant that came in between would be held, and nobody would know of it.</summary>
+    /// <summary>Releases a lock and drops its request in one step on the ring thread. With two steps, a grant could arrive in between and be held without anyone knowing.</summary>
     private Task ReleaseAsync(CalledProgram program, ulong request) => host.ActAsync(
         loop =>
         {
@@ -145,14 +145,14 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         },
         CancellationToken.None).OrStopped();
 
-    /// <summary>The session of this name, here or brought here from the node that has it.</summary>
+    /// <summary>Returns the session with this name, and migrates it from another node first if necessary.</summary>
     private async Task<CalledProgram> FindAsync(string name)
     {
         if (_sessions.TryGetValue(name, out var known)) return known;
         var former = names.Read(name) ?? throw LockErrors.UnknownSession();
         try
         {
-            return await _coming.GetOrAdd(name, _ => new Lazy<Task<CalledProgram>>(() => BringAsync(name, former))).Value;   // several calls of one program bring it once
+            return await _coming.GetOrAdd(name, _ => new Lazy<Task<CalledProgram>>(() => BringAsync(name, former))).Value;   // concurrent calls of one client share a single migration
         }
         finally
         {
@@ -162,7 +162,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
 
     private async Task<CalledProgram> BringAsync(string name, Dlm.SessionId former)
     {
-        if (_sessions.TryGetValue(name, out var known)) return known;   // it has just come
+        if (_sessions.TryGetValue(name, out var known)) return known;   // another call has just migrated it
         if (_empty.TryTake(name)) return Known(name, await OpenAsync(name));
         var program = await OpenAsync(name);
         var isTaken = await host.ActAsync(loop => loop.Node.ResumeLocks(loop.Now, program.Session, former, loop), CancellationToken.None).OrStopped();
@@ -172,7 +172,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
             await host.ActAsync(
                 loop =>
                 {
-                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, program.Session, loop)) program.Forget(asked);   // nobody waits for an answer here
+                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, program.Session, loop)) program.Forget(asked);   // no call on this node is waiting for these requests
                 },
                 CancellationToken.None).OrStopped();
         }
@@ -180,11 +180,11 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         if (program is { End: null, HasSomething: true }) return Known(name, program);
         Forget(program);
         throw isTaken
-            ? LockErrors.Lost("this session has no locks any more: they were given back or lost, or its daemon has left the cluster")
+            ? LockErrors.Lost("this session no longer holds any locks: they were released or lost, or its daemon has left the cluster")
             : LockErrors.TooManyUnderWay();
     }
 
-    /// <summary>Other calls find it by its former name from now on, and no sooner: before it has heard what it has, they would believe that nothing is lost.</summary>
+    /// <summary>Makes a migrated session available to other calls under its former name. This must not happen before its locks are known, or those calls would wrongly assume that no lock was lost.</summary>
     private CalledProgram Known(string formerName, CalledProgram program)
     {
         _sessions[formerName] = program;
@@ -209,7 +209,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         return program;
     }
 
-    /// <summary>A program wants none of its locks any more.</summary>
+    /// <summary>Closes a session and releases all its locks.</summary>
     private async Task CloseAsync(CalledProgram program, bool isKnown)
     {
         await host.ActAsync(
@@ -223,7 +223,7 @@ internal sealed class CalledLocks(RingHost host, LockFeed feed, SessionNames nam
         else Forget(program);
     }
 
-    /// <summary>A session is over. Its program may come back with its name, and has to hear of what it has lost.</summary>
+    /// <summary>Removes a session that has ended. Its name stays usable only if it held no locks, so that a returning client always learns of lost locks.</summary>
     private void Retire(CalledProgram program)
     {
         Forget(program);

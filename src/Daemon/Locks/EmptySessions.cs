@@ -1,28 +1,28 @@
 namespace Membership.Daemon.Locks;
 
-/// <summary>Names of sessions that ended when they had no locks. Nothing was lost with them: their programs go on where this is known.</summary>
+/// <summary>Remembers the names of sessions that ended while holding no locks. Nothing was lost, so their clients may continue with the same name at this daemon.</summary>
 internal sealed class EmptySessions
 {
-    /// <summary>Some 20 MB. The oldest one is forgotten first, and its program hears that its session is over.</summary>
+    /// <summary>The maximum number of names, about 20 MB. The oldest is evicted first, and its client is then told that its session has ended.</summary>
     private const int NamesMax = 65536;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, LinkedListNode<string>> _places = new(StringComparer.Ordinal);
     private readonly LinkedList<string> _names = [];
 
-    /// <summary>A session has ended with nothing.</summary>
+    /// <summary>Records a session that ended without locks.</summary>
     public void Add(string name)
     {
         lock (_gate)
         {
             if (!_places.ContainsKey(name)) _places[name] = _names.AddLast(name);
             if (_names.Count <= NamesMax) return;
-            _places.Remove(_names.First!.Value);   // there are some
+            _places.Remove(_names.First!.Value);   // the list is not empty
             _names.RemoveFirst();
         }
     }
 
-    /// <summary>True: this one had nothing when it ended, and goes on from here.</summary>
+    /// <summary>Removes a name. Returns true if its session ended without locks and may therefore be reopened.</summary>
     public bool TryTake(string name)
     {
         lock (_gate)

@@ -11,16 +11,16 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>LockService of proto/membership/v1/locks.proto.</summary>
+/// <summary>Implements LockService from proto/membership/v1/locks.proto.</summary>
 internal sealed class LockApi : Proto.LockService.LockServiceBase
 {
-    /// <summary>Programs with locks at a time.</summary>
+    /// <summary>The maximum number of concurrent lock clients of one daemon.</summary>
     public const int ProgramsMax = 4096;
 
-    /// <summary>Upper bound of the largest valid request: the most names at their greatest length.</summary>
+    /// <summary>An upper bound on the size of a valid request: the maximum number of names, each of maximum length.</summary>
     public const int RequestBytesMax = LockOperation.TogetherMax * (LockOperation.NameBytesMax + 64);
 
-    /// <summary>A process closes its sockets a moment before it is over.</summary>
+    /// <summary>How long to wait for a disconnected local client to exit. A dying process closes its sockets shortly before it terminates.</summary>
     private static readonly TimeSpan EndMax = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan EndPause = TimeSpan.FromMilliseconds(2);
 
@@ -32,11 +32,11 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private readonly CalledLocks _called;
     private readonly ILanes? _lanes;
 
-    /// <param name="host">The ring thread, which has the locks.</param>
-    /// <param name="feed">Brings what it says.</param>
-    /// <param name="names">Of sessions.</param>
-    /// <param name="time">Waits for the end of a process.</param>
-    /// <param name="lanes">A faster way for programs on this machine; null: there is none.</param>
+    /// <param name="host">The ring thread, which owns the lock manager.</param>
+    /// <param name="feed">Routes lock events to the sessions.</param>
+    /// <param name="names">Issues and verifies session names.</param>
+    /// <param name="time">The clock used while waiting for a client process to exit.</param>
+    /// <param name="lanes">The fast-path sockets for local clients; null if they are not available.</param>
     public LockApi(RingHost host, LockFeed feed, SessionNames names, TimeProvider time, ILanes? lanes = null)
     {
         (_host, _feed, _names, _time, _lanes) = (host, feed, names, time, lanes);
@@ -65,7 +65,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
         catch (Exception failure) when (IsEndedByDaemon(failure, context))
         {
-            patience = TimeSpan.Zero;   // nothing says that its process ends, and it hears this only afterwards: what it asks until then is lost
+            patience = TimeSpan.Zero;   // the client is not known to be exiting, and waiting would delay the error while its requests go unread
             throw;
         }
         finally
@@ -74,7 +74,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (isInOrder || await IsOverAsync(context.GetUnixPeer()?.ProcessId ?? 0, patience))
-                await _host.ActAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isInOrder), CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a ring that has stopped holds nothing
+                await _host.ActAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isInOrder), CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a stopped ring holds no locks
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     }
 
     /// <summary>
-    /// False if the client may have gone. An internal error must reach the client before its lease expires, or it only retries.
+    /// Returns true if the daemon ended the call, and false if the client may have disconnected. An internal error must reach the client before its lease expires, or the client just retries.
     /// </summary>
     private static bool IsEndedByDaemon(Exception failure, ServerCallContext context) => failure switch
     {
@@ -116,7 +116,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private static bool Revoke(RingLoop loop, Proto.RevokeLocksRequest request)
     {
         var asked = loop.Node.Locks.Lines.FirstOrDefault(line => line.Session.Node.Value == request.Node && line.Session.Number == request.Session);
-        if (asked.Name is null) throw RichError.Of(StatusCode.NotFound, "LOCKS_NOT_FOUND", $"no program with number {request.Session} on node {request.Node} has or wants a lock").ToException();
+        if (asked.Name is null) throw RichError.Of(StatusCode.NotFound, "LOCKS_NOT_FOUND", $"session {request.Session} on node {request.Node} does not hold or wait for any lock").ToException();
         return loop.Node.RevokeLocks(loop.Now, asked.Session, loop);
     }
 
@@ -138,7 +138,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             program.GoesOn(lane);
             next = requests.MoveNext(cancellationToken);
         }
-        else offer?.Dispose();   // it goes on as it began
+        else offer?.Dispose();   // the client stays on the gRPC stream
 
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
@@ -148,7 +148,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             else await inbox.AddAsync(request, cancellationToken);
         }
 
-        if (lane is { IsComplete: false }) throw new RpcException(Status.DefaultCancelled);   // it may act on its locks still
+        if (lane is { IsComplete: false }) throw new RpcException(Status.DefaultCancelled);   // not a clean close: the client may still be using its locks
     }
 
     private async Task ResumeAsync(uint session, StreamedProgram program, Proto.LockResume resume)
@@ -163,7 +163,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
     }
 
-    /// <summary>A program that died beside its daemon acts no more. Of all others only the end of their time is known.</summary>
+    /// <summary>Returns true if a local client process exits within the timeout, so that its locks can be released at once. Any other client keeps its locks until its lease expires.</summary>
     private async Task<bool> IsOverAsync(int process, TimeSpan patience)
     {
         if (process == 0) return false;

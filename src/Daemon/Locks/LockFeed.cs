@@ -4,21 +4,21 @@ using Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Brings what the ring thread says about locks to the programs that have them. Never holds the ring thread up.</summary>
+/// <summary>Routes lock events from the ring thread to client sessions, without ever blocking the ring thread.</summary>
 internal sealed class LockFeed
 {
     private readonly ConcurrentDictionary<uint, LockProgram> _programs = new();
 
-    /// <summary>Ring thread: from here on a program hears of its session.</summary>
+    /// <summary>Registers a client to receive the events of its session. Called on the ring thread.</summary>
     public void Add(uint session, LockProgram program) => _programs[session] = program;
 
-    /// <summary>A program is gone.</summary>
+    /// <summary>Unregisters a client that has disconnected.</summary>
     public void Remove(uint session)
     {
         if (_programs.TryRemove(session, out var program)) program.Leave();
     }
 
-    /// <summary>Ring thread.</summary>
+    /// <summary>Delivers a lock event to its client. Called on the ring thread.</summary>
     public void Tell(in LockNews news, TurnWakes wakes)
     {
         if (!_programs.TryGetValue(news.Session.Number, out var program)) return;
@@ -26,7 +26,7 @@ internal sealed class LockFeed
         wakes.Raise(program.News);
     }
 
-    /// <summary>This daemon stops: programs that can go on at another node are told so. Completes when they have gone, with their locks.</summary>
+    /// <summary>Tells the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>
     public Task LetMoveAsync()
     {
         var moving = _programs.Values.Where(static program => program.Moves).ToList();

@@ -6,16 +6,16 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Does at a node what its programs say of locks. For the thread that has the node.</summary>
+/// <summary>Applies clients' lock requests to the local node. Must be called on the thread that owns the node.</summary>
 internal static class LockHearing
 {
-    /// <summary>Why a question is refused that makes sense.</summary>
-    public const string TooManyUnderWay = "too many questions of this node are under way; try again when some have their answer";
+    /// <summary>The message for a valid request that is rejected because the node is overloaded.</summary>
+    public const string TooManyUnderWay = "too many lock requests are in progress on this node; try again when some have completed";
 
-    /// <summary>Names in one answer.</summary>
+    /// <summary>The maximum number of locks in one ListLocks response.</summary>
     private const int NamesMax = 1000;
 
-    /// <summary>One request without a mistake. What comes of it the program hears, now or later.</summary>
+    /// <summary>Handles one validated request. The client receives the result immediately or later as an event.</summary>
     public static void Hear(MembershipNode node, Instant now, INodeEffects effects, uint session, LockProgram program, Proto.HoldRequest request)
     {
         switch (request.MessageCase)
@@ -34,16 +34,16 @@ internal static class LockHearing
             case Proto.HoldRequest.MessageOneofCase.Write when !node.WriteLock(now, session, request.Write.Request, request.Write.Value.ToByteArray(), effects): Answer(program, request.Write.Request, LockAnswer.TooManyUnderWay); break;
             case Proto.HoldRequest.MessageOneofCase.Use: node.UseLock(now, session, request.Use.Request, effects); break;
             case Proto.HoldRequest.MessageOneofCase.Release: node.ReleaseLock(now, session, request.Release.Request, effects); break;
-            default: break;   // of a newer client
+            default: break;   // an unknown request type from a newer client
         }
     }
 
-    /// <summary>All locks as a node knows them.</summary>
+    /// <summary>Lists one page of the cluster's locks, as this node knows them.</summary>
     public static Proto.ListLocksResponse List(MembershipNode node, Proto.ListLocksRequest request)
     {
         var locks = node.Locks;
         var awaited = node.LocksAwait;
-        var isQuorate = locks.IsLive || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.LocksAreBehind);   // while nobody uses locks the members say nothing of them
+        var isQuorate = locks.IsLive || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.LocksAreBehind);   // the lock table is not synchronized while nobody uses locks
         var answer = new Proto.ListLocksResponse { Quorate = isQuorate, Clear = locks.IsLive ? locks.IsClear : isQuorate, Awaits = { awaited.Select(static node => (uint)node.Value) }, Behind = node.LocksAreBehind };
         var found = request.Name.Length == 0 ? locks.After(request.After).Take(NamesMax + 1).ToList() : locks.Find(request.Name) is { } only ? [only] : [];
         answer.More = found.Count > NamesMax;
@@ -56,7 +56,7 @@ internal static class LockHearing
     {
         if (asked.Any(static one => one.NoWait) && !node.Quorum.IsQuorate)
         {
-            foreach (var one in asked) program.Refuse(one.Request, Proto.LockRefusal.NotQuorate, $"this node decides nothing about locks now: {node.Quorum.Reason}");
+            foreach (var one in asked) program.Refuse(one.Request, Proto.LockRefusal.NotQuorate, $"this node cannot grant locks without quorum: {node.Quorum.Reason}");
             return;
         }
 
@@ -71,17 +71,17 @@ internal static class LockHearing
         switch (answer)
         {
             case LockAnswer.TooManyUnderWay: program.Refuse(request, Proto.LockRefusal.Limit, TooManyUnderWay); break;
-            case LockAnswer.TableFull: program.Refuse(request, Proto.LockRefusal.Limit, $"the cluster has {LockNode.LocksMax} locks, as many as it can keep; give some back"); break;
-            case LockAnswer.NameFull: program.Refuse(request, Proto.LockRefusal.Limit, $"{LockNode.PlacesMax} programs have or want one of these names, as many as may"); break;
-            case LockAnswer.TooManyWait: program.Refuse(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitsMax} wait for locks: who has one gets no other until there are less"); break;
+            case LockAnswer.TableFull: program.Refuse(request, Proto.LockRefusal.Limit, $"the cluster has reached its limit of {LockNode.LocksMax} locks; release some locks"); break;
+            case LockAnswer.NameFull: program.Refuse(request, Proto.LockRefusal.Limit, $"one of the requested locks has reached its limit of {LockNode.PlacesMax} holders and waiters"); break;
+            case LockAnswer.TooManyWait: program.Refuse(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitsMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting"); break;
             case LockAnswer.TooLarge:
                 program.Refuse(request, Proto.LockRefusal.Limit,
                     "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
                 break;
-            case LockAnswer.NotHeld: program.Refuse(request, Proto.LockRefusal.Invalid, $"this program does not have lock {request}: only one that was granted gets another mode"); break;
-            case LockAnswer.Converting: program.Refuse(request, Proto.LockRefusal.Invalid, $"lock {request} waits for another mode already, and goes on waiting"); break;
-            case LockAnswer.NumberInUse: program.Refuse(request, Proto.LockRefusal.Invalid, "one of the numbers that were asked for names another lock of this program already; nothing of this question was done"); break;
-            default: break;   // the order decides
+            case LockAnswer.NotHeld: program.Refuse(request, Proto.LockRefusal.Invalid, $"this client does not hold lock {request}; only a granted lock can be converted to another mode"); break;
+            case LockAnswer.Converting: program.Refuse(request, Proto.LockRefusal.Invalid, $"lock {request} already has a pending conversion, which stays queued"); break;
+            case LockAnswer.NumberInUse: program.Refuse(request, Proto.LockRefusal.Invalid, "this client already uses one of these request numbers for another lock; none of the locks was requested"); break;
+            default: break;   // accepted: the result follows when the operation is delivered
         }
     }
 }

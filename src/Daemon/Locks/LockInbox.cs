@@ -4,18 +4,18 @@ using Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>What a program says of its locks, on its way to the ring thread. What comes while that is busy is taken in one turn, and nobody waits for the thread to have done it.</summary>
+/// <summary>Queues one client's lock requests for the ring thread. Requests that arrive while that thread is busy are handled as one batch, and callers do not wait for the result.</summary>
 internal sealed class LockInbox(RingHost host, uint session, LockProgram program) : RingCommand
 {
-    /// <summary>Requests that may wait. A program that says more waits until some were heard.</summary>
+    /// <summary>The queue's capacity. A client that sends more waits until some requests have been handled.</summary>
     private const int RequestsMax = 1024;
 
     private readonly Channel<HoldRequest> _requests = Channel.CreateBounded<HoldRequest>(new BoundedChannelOptions(RequestsMax) { SingleReader = true, SingleWriter = true });
     private int _isOnItsWay;
     private volatile RingStoppedException? _stopped;
 
-    /// <summary>One request without a mistake. The next call has to wait for this one.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Queues one validated request. Calls must not overlap.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async ValueTask AddAsync(HoldRequest request, CancellationToken cancellationToken)
     {
         if (_stopped is { } reason) throw reason;
@@ -25,9 +25,9 @@ internal sealed class LockInbox(RingHost host, uint session, LockProgram program
 
     public override void Run(RingLoop loop)
     {
-        Interlocked.Exchange(ref _isOnItsWay, 0);   // before it looks: what comes from here on comes with another turn
+        Interlocked.Exchange(ref _isOnItsWay, 0);   // reset before draining, so that a later request schedules another run
         while (_requests.Reader.TryRead(out var request)) LockHearing.Hear(loop.Node, loop.Now, loop, session, program, request);
     }
 
-    public override void Abandon(RingStoppedException reason) => _stopped = reason;   // the program asks for time again and again, and gets this answer
+    public override void Abandon(RingStoppedException reason) => _stopped = reason;   // the client's next lease renewal fails with this exception
 }

@@ -1,14 +1,14 @@
 namespace Membership.Daemon.Locks;
 
-/// <summary>Whether a process of this machine can still do anything.</summary>
+/// <summary>Checks through /proc whether a local process is still running.</summary>
 internal static class ProcessLife
 {
-    /// <summary>It has ended, or only its parent has not looked at it yet.</summary>
+    /// <summary>Returns true if the process has exited, including a zombie that its parent has not reaped yet.</summary>
     public static bool IsOver(int process)
     {
         try
         {
-            // Where the first thread has ended others may go on: a process is over when all have.
+            // Other threads can outlive the main thread, so the process has exited only when all its threads have.
             return Directory.GetDirectories($"/proc/{process}/task").All(static thread => HasEnded(thread));
         }
         catch (DirectoryNotFoundException)
@@ -22,11 +22,11 @@ internal static class ProcessLife
         try
         {
             var text = File.ReadAllText($"{thread}/stat");
-            return text[text.LastIndexOf(')') + 2] is 'Z' or 'X';   // proc(5): pid (name) state; the name may have parentheses of its own
+            return text[text.LastIndexOf(')') + 2] is 'Z' or 'X';   // proc(5): pid (name) state; the name may itself contain parentheses
         }
         catch (IOException)
         {
-            return true;   // ESRCH: it ended while it was looked at
+            return true;   // ESRCH: the thread exited during the read
         }
     }
 }

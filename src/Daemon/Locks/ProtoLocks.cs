@@ -4,10 +4,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Locks as the API writes them.</summary>
+/// <summary>Converts lock modes and lock states to and from their protobuf form.</summary>
 internal static class ProtoLocks
 {
-    /// <summary>The upper bits of a request number that mark a candidacy in an election: see LockAcquire.request in locks.proto.</summary>
+    /// <summary>The upper bits of a request number that mark it as a leader election candidacy. See LockAcquire.request in locks.proto.</summary>
     private const ulong ElectionMark = 0xE1EC70;
     private const int ElectionMarkShift = 40;
 
@@ -15,7 +15,7 @@ internal static class ProtoLocks
 
     public static Proto.LockMode Of(LockMode? mode) => mode is { } known ? Of(known) : Proto.LockMode.Unspecified;
 
-    /// <summary>Null: there is no such mode.</summary>
+    /// <summary>Converts a protobuf lock mode. Returns null if the value is unknown.</summary>
     public static LockMode? Read(Proto.LockMode mode) => mode switch
     {
         Proto.LockMode.Unspecified => LockMode.Exclusive,
@@ -23,7 +23,7 @@ internal static class ProtoLocks
         _ => null,
     };
 
-    /// <summary>Everybody at one name.</summary>
+    /// <summary>Converts the state of one lock, with all its holders and waiters.</summary>
     public static Proto.LockStatus Of(LockState state)
     {
         var status = new Proto.LockStatus { Name = state.Name, Value = ByteString.CopyFrom(state.Value), InDoubt = state.IsInDoubt };

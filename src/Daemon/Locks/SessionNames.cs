@@ -6,8 +6,8 @@ using Membership.Links;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Names by which all nodes know the sessions of programs with locks. Each carries a proof that a daemon of this cluster gave it: nobody can guess that of another program.</summary>
-/// <param name="keys">Of the cluster, as they are now.</param>
+/// <summary>Issues and verifies the cluster-wide names of lock sessions. Each name contains an HMAC derived from the cluster key, so a client cannot guess another client's session name.</summary>
+/// <param name="keys">Returns the current cluster keys.</param>
 internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
 {
     private const int IdBytes = sizeof(ushort) + sizeof(ulong) + sizeof(uint);
@@ -16,7 +16,7 @@ internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
 
     private static ReadOnlySpan<byte> Purpose => "membership lock session"u8;
 
-    /// <summary>The name of a session.</summary>
+    /// <summary>Returns the authenticated name of a session.</summary>
     public string Of(SessionId session)
     {
         Span<byte> name = stackalloc byte[NameBytes];
@@ -27,7 +27,7 @@ internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
         return Base64Url.EncodeToString(name);
     }
 
-    /// <summary>Null: no daemon of this cluster gave this name.</summary>
+    /// <summary>Verifies a name and returns its session id. Returns null if no daemon of this cluster issued the name.</summary>
     public SessionId? Read(string text)
     {
         Span<byte> name = stackalloc byte[NameBytes + 2];
@@ -50,7 +50,7 @@ internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
     private static void Prove(ClusterKey key, ReadOnlySpan<byte> id, Span<byte> proof)
     {
         Span<byte> own = stackalloc byte[HMACSHA256.HashSizeInBytes], whole = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, own, [], Purpose);   // what links use is never seen here
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, own, [], Purpose);   // a derived key keeps this use separate from link encryption
         HMACSHA256.HashData(own, id, whole);
         whole[..ProofBytes].CopyTo(proof);
     }

@@ -9,21 +9,21 @@ using Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>What a program with locks is told, on its way to its call, or to the lane on which it goes on.</summary>
+/// <summary>A lock client with an open stream. Queues its responses and writes them to the gRPC call or to its fast-path socket.</summary>
 internal sealed class StreamedProgram : LockProgram
 {
     private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
 
-    /// <summary>What comes on a lane. Most is only left for the ring thread to hear.</summary>
+    /// <summary>Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring thread.</summary>
     public static readonly LaneRequests<HoldRequest> Requests = new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
 
-    /// <summary>What may wait to be sent. A program that does not read so much loses its call, and its locks when its time is over.</summary>
+    /// <summary>The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease expires.</summary>
     private const int AnswersMax = 65536;
 
-    /// <summary>Added to that limit for each lock of the session: one turn of the ring thread may grant it and report a waiter.</summary>
+    /// <summary>The additional responses allowed for each lock of the session. One turn of the ring thread may both grant a lock and report a waiter.</summary>
     private const int AnswersPerLock = 2;
 
-    /// <summary>So many the ring thread writes itself.</summary>
+    /// <summary>The maximum number of queued responses that the ring thread writes inline.</summary>
     private const int FewAnswers = 4;
 
     private const int LengthBytes = 4;
@@ -34,20 +34,20 @@ internal sealed class StreamedProgram : LockProgram
     private volatile SessionLane<HoldRequest>? _lane;
     private volatile bool _isLast;
 
-    /// <summary>The program has taken its lane: from now on all is written there.</summary>
+    /// <summary>Sends all further responses through the fast-path socket that the client has opened.</summary>
     public void GoesOn(SessionLane<HoldRequest> lane)
     {
         _lane = lane;
         News.IsLight = () => _answers.Count <= FewAnswers;
     }
 
-    /// <summary>Writes all it is told, until the end of the session.</summary>
-    /// <exception cref="RpcException">The program is gone.</exception>
+    /// <summary>Writes queued responses to the client until the session ends.</summary>
+    /// <exception cref="RpcException">The client has disconnected.</exception>
     public async Task WriteAllAsync(IServerStreamWriter<HoldResponse> stream, CancellationToken cancellationToken)
     {
         try
         {
-            for (var hasWritten = false; ;)   // since it last waited
+            for (var hasWritten = false; ;)   // hasWritten is reset after each wait
             {
                 var armed = News.Arm();
                 var isLast = _isLast;
@@ -59,7 +59,7 @@ internal sealed class StreamedProgram : LockProgram
                     continue;
                 }
 
-                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // the ring thread has time for one
+                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // do at most one write on the ring thread
                 hasWritten = true;
                 if (_lane is { } lane) await lane.WriteAsync(Encode(), cancellationToken);
                 else if (_answers.TryDequeue(out var answer)) await stream.WriteAsync(answer, cancellationToken);
@@ -67,7 +67,7 @@ internal sealed class StreamedProgram : LockProgram
         }
         finally
         {
-            await Task.Yield();   // what follows the end is not for the ring thread, which may have written the last answer
+            await Task.Yield();   // the last write may have run on the ring thread; move the cleanup off it
         }
     }
 
@@ -76,12 +76,12 @@ internal sealed class StreamedProgram : LockProgram
         if (_isLast) return;
         _answers.Enqueue(answer);
         var limit = AnswersMax + (AnswersPerLock * PeakLockCount);
-        if (_answers.Count > limit) Close($"this program does not read what it is told: {limit} answers wait");
+        if (_answers.Count > limit) Close($"this client is not reading its responses: {limit} responses are queued");
     }
 
     protected override void OnEnd(string why) => _isLast = true;
 
-    // As many answers as fit, each with its length before it. Returns the memory, not a length: the buffer may have been replaced.
+    // Encodes as many responses as fit, each with a length prefix. Returns the memory instead of a length, because the buffer may have been replaced.
     private ReadOnlyMemory<byte> Encode()
     {
         var length = 0;

@@ -2,19 +2,19 @@ using System.Threading.Channels;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Wakes those who look after the configuration, on any thread and without waiting. One look covers everything before it.</summary>
+/// <summary>Wakes the loops that reload and apply the configuration. Callable from any thread and never blocks. Repeated signals are coalesced.</summary>
 internal sealed class ConfigurationFeed
 {
     private readonly Channel<bool> _reads = OfOne();
     private readonly Channel<bool> _changes = OfOne();
 
-    /// <summary>Somebody wants this node to read its files again.</summary>
+    /// <summary>Signals that this node should reload its files.</summary>
     public ChannelReader<bool> Reads => _reads.Reader;
 
-    /// <summary>The cluster's configuration, its members' files or its view changed.</summary>
+    /// <summary>Signals a change of the cluster's configuration, of a member's file or of the view.</summary>
     public ChannelReader<bool> Changes => _changes.Reader;
 
-    /// <summary>By a signal, or by an operator's order to all nodes.</summary>
+    /// <summary>Requests a reload, because of SIGHUP or an operator's cluster-wide reload command.</summary>
     public void AskToRead() => _reads.Writer.TryWrite(true);
 
     public void Changed() => _changes.Writer.TryWrite(true);

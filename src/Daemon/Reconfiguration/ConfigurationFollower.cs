@@ -5,15 +5,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Gives this daemon what is in force for the cluster: nodes with their addresses, votes and times. Its own file says only what concerns this machine.</summary>
+/// <summary>Applies the cluster's committed configuration (nodes, addresses, votes and timing) to this daemon. Only node-local settings come from the local file.</summary>
 /// <param name="host">The ring thread.</param>
-/// <param name="start">What the file said when the daemon started.</param>
-/// <param name="self">This node, with the addresses that are bound.</param>
-/// <param name="current">Told what applies from now on.</param>
-/// <param name="reload">Knows the newest file, and the keys.</param>
-/// <param name="feed">Says when to look.</param>
-/// <param name="told">Told the configuration that is in force, each time this one has looked.</param>
-/// <param name="logger">Gets a line for each change.</param>
+/// <param name="start">The configuration file as it was when the daemon started.</param>
+/// <param name="self">The local node, with the addresses that it has bound.</param>
+/// <param name="current">Receives the configuration that applies from now on.</param>
+/// <param name="reload">Provides the latest file and the keys.</param>
+/// <param name="feed">Signals when the configuration may have changed.</param>
+/// <param name="told">Called with the active configuration after each check.</param>
+/// <param name="logger">Logs each change.</param>
 internal sealed class ConfigurationFollower(
     RingHost host, ClusterConfiguration start, NodeConfiguration self, CurrentConfiguration current, ConfigurationReload reload, ConfigurationFeed feed, Action<ClusterConfiguration> told, ILogger logger)
 {
@@ -24,10 +24,10 @@ internal sealed class ConfigurationFollower(
     private string _toldWaits = "";
     private Electorate? _toldInForce;
 
-    /// <summary>What a node begins with. What the cluster agreed on holds, whatever the file says since; but the file may know nodes and addresses that this node needs to meet the others.</summary>
-    /// <param name="file">This node's file.</param>
-    /// <param name="record">What quorum kept on disk; null on a first start.</param>
-    /// <param name="why">Why what was agreed on cannot be read; empty otherwise.</param>
+    /// <summary>Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any further nodes and addresses that this node needs to reach the cluster.</summary>
+    /// <param name="file">This node's configuration file.</param>
+    /// <param name="record">The persisted quorum record; null on the first start.</param>
+    /// <param name="why">The reason that the committed configuration cannot be parsed; empty if it can.</param>
     public static ClusterConfiguration AtStart(ClusterConfiguration file, QuorumRecord? record, out string why)
     {
         why = "";
@@ -38,7 +38,7 @@ internal sealed class ConfigurationFollower(
             .With(file.Nodes).With(record.Pending.SelectMany(terms => NodesOf(file, terms.Electorate)).Select(node => node with { Links = WithLinks(node.Links, links, node.Links) }));
     }
 
-    /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
+    /// <summary>Applies configuration changes until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -51,7 +51,7 @@ internal sealed class ConfigurationFollower(
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class ConfigurationFollower(
     {
         var state = await host.QueryAsync(static ring => ring.Node.Configuration, cancellationToken);
         Tell(state);
-        var local = start with { Quorum = reload.File.Quorum };   // how this machine reaches a witness is in its newest file
+        var local = start with { Quorum = reload.File.Quorum };   // the node-local witness settings come from the latest file
         if (SharedText.Apply(local, state.InForce.Text, out var why) is not { } inForce)
         {
             Log.ConfigurationNotUnderstood(logger, self.Name, why);
@@ -78,7 +78,7 @@ internal sealed class ConfigurationFollower(
         told(inForce);
     }
 
-    /// <summary>What a node needs to understand the others (sizes, how links are used), its own addresses and the number of links change with a restart only.</summary>
+    /// <summary>Keeps the running values of the settings that need a restart: message sizes, the link policy, this node's own addresses and the number of links.</summary>
     private ClusterConfiguration OfThisMachine(ClusterConfiguration configuration) => configuration with
     {
         Ring = _running.Ring,
@@ -107,7 +107,7 @@ internal sealed class ConfigurationFollower(
         _waits = state.Waits;
     }
 
-    /// <summary>Files are read one after the other, so that each change passes through such a state: only one that lasts is worth a line.</summary>
+    /// <summary>Logs why the files have not taken effect, if that state persists. Nodes reload one after another, so every change passes through such a state briefly.</summary>
     private async Task TellWaitsAsync(CancellationToken cancellationToken)
     {
         if (_waits == _toldWaits) return;

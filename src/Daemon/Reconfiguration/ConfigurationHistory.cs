@@ -3,12 +3,12 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>What was in force for the cluster at one time, and what the files of its members said.</summary>
+/// <summary>One revision of the cluster's active configuration and its members' files.</summary>
 internal sealed record KnownConfiguration(ClusterConfigurationState State, ulong Revision) : IRevisioned;
 
-/// <summary>The last of them.</summary>
+/// <summary>Keeps the most recent revisions of the cluster's configuration state.</summary>
 internal sealed class ConfigurationHistory : History<KnownConfiguration>
 {
-    /// <summary>Ring thread.</summary>
+    /// <summary>Appends a new revision. Called on the ring thread.</summary>
     public void Add(ClusterConfigurationState state) => Append(new KnownConfiguration(state, NextRevision));
 }

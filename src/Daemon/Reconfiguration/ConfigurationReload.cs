@@ -7,35 +7,35 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>What came into force without a restart.</summary>
-/// <param name="InUse">The keys from now on; another reload may have exchanged them since.</param>
-/// <param name="Exchanged">The keys that this reload brought; null: it left them as they were.</param>
-/// <param name="File">What the configuration file says, or what is wrong with it.</param>
+/// <summary>Describes what a reload applied without a restart.</summary>
+/// <param name="InUse">The keys now in use. A concurrent reload may have replaced them since.</param>
+/// <param name="Exchanged">The keys that this reload installed; null if it left the keys unchanged.</param>
+/// <param name="File">The parsed configuration file, or its errors.</param>
 internal sealed record Reloaded(IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Exchanged, ConfigurationResult File);
 
-/// <summary>Reads configuration and keys again and says what differs from what runs. When asked to it exchanges keys and roles, and tells the cluster what the file says of nodes, votes, quorum and times.</summary>
-/// <param name="host">Takes the keys.</param>
-/// <param name="running">What the daemon was started with.</param>
-/// <param name="node">This node's name.</param>
-/// <param name="keys">Those it runs with.</param>
-/// <param name="current">What is in force for the cluster.</param>
-/// <param name="applied">Takes over what else can change while running.</param>
+/// <summary>Reloads the configuration and key files and reports how they differ from the running settings. On request it installs the keys and roles, and announces the file's nodes, votes, quorum and timing settings to the cluster.</summary>
+/// <param name="host">The ring thread, which receives the keys.</param>
+/// <param name="running">The configuration that the daemon started with.</param>
+/// <param name="node">The local node's name.</param>
+/// <param name="keys">The keys that the daemon started with.</param>
+/// <param name="current">The cluster's active configuration.</param>
+/// <param name="applied">Applies the other settings that can change at run time.</param>
 internal sealed class ConfigurationReload(
     RingHost host, ClusterConfiguration running, string node, IReadOnlyList<ClusterKey> keys, CurrentConfiguration current, Action<Reloaded>? applied = null)
 {
-    private const int MessageMax = 1000;   // characters of one mistake
+    private const int MessageMax = 1000;   // the maximum length of one error message, in characters
 
     private IReadOnlyList<ClusterKey> _keys = keys;
-    private ClusterConfiguration? _file;   // null: as it was at the start
+    private ClusterConfiguration? _file;   // null until the first successful reload
     private int _reads;
 
-    /// <summary>What the file said when it was last read without a mistake.</summary>
+    /// <summary>The configuration file as of its last read without errors.</summary>
     public ClusterConfiguration File => Volatile.Read(ref _file) ?? running;
 
-    /// <summary>How often the files were read to be applied.</summary>
+    /// <summary>The number of times that the files have been read in order to apply them.</summary>
     public int Reads => Volatile.Read(ref _reads);
 
-    /// <summary>What it says and this daemon takes up only when it starts again, by name.</summary>
+    /// <summary>The names of the changed settings that take effect only after this daemon restarts.</summary>
     public IReadOnlyList<string> Waiting =>
     [
         .. Differences(File).Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node)).Select(static difference => difference.What),
@@ -43,14 +43,14 @@ internal sealed class ConfigurationReload(
         .. !running.NeedsKeeper && File.NeedsKeeper && File.Resources.Count == 0 ? ["fence"] : Array.Empty<string>(),
     ];
 
-    /// <summary>Where the keys are.</summary>
+    /// <summary>The path of the key file.</summary>
     public string KeysFrom => running.KeyFile;
 
     /// <summary>The keys in use.</summary>
     public IReadOnlyList<ClusterKey> Keys => Volatile.Read(ref _keys);
 
-    /// <summary>For an operator who waits for the answer: mistakes, differences, and whether the files were applied. With a mistake in any of them nothing is.</summary>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Runs an operator's reload or dry run. Returns the errors, the differences and whether the files were applied. Nothing is applied if any file has an error.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.ReloadResponse> RunAsync(bool apply, CancellationToken cancellationToken)
     {
         var (file, response) = await ReadAsync(cancellationToken);
@@ -69,11 +69,11 @@ internal sealed class ConfigurationReload(
         return response;
     }
 
-    /// <summary>The one way by which files come into force here: these keys, the roles, and in the end what the cluster is told of the configuration file, or why it cannot be read:
-    /// the others see in <c>mbr config diff</c> for whom they wait.</summary>
-    /// <param name="keys">Of a key file without a mistake; null: those in use stay. They do not wait for the configuration file to be right.</param>
-    /// <param name="cancellationToken">Stops the waiting; some may be in force then.</param>
-    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    /// <summary>Applies the files; every reload goes through here. Installs the keys and the roles, then announces the configuration file or its first error to the cluster,
+    /// so that <c>mbr config diff</c> on any node shows which node is holding up a change.</summary>
+    /// <param name="keys">The keys from a valid key file, or null to keep the current ones. They are installed even if the configuration file has errors.</param>
+    /// <param name="cancellationToken">Cancels the wait. The reload may then be partly applied.</param>
+    /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.ReloadResponse> ApplyAsync(IReadOnlyList<ClusterKey>? keys, CancellationToken cancellationToken)
     {
         var cut = keys is null ? null : await WhyCutOffAsync(running.KeyFile, keys, cancellationToken);
@@ -91,8 +91,8 @@ internal sealed class ConfigurationReload(
             {
                 if (file is not null)
                 {
-                    current.Value = current.Value.WithPowerOf(file);   // nobody else has to agree to it
-                    loop.Node.OnPowerPlan(loop.Now, current.Value.PowerPlan(running.Find(node)!.Id), loop);   // it was started as that node
+                    current.Value = current.Value.WithPowerOf(file);   // fence device settings need no agreement from other nodes
+                    loop.Node.OnPowerPlan(loop.Now, current.Value.PowerPlan(running.Find(node)!.Id), loop);   // the daemon started as this node, so the node exists
                 }
 
                 loop.Node.OnFileRead(loop.Now, file?.Electorate, problem, file?.Resources, loop);
@@ -101,7 +101,7 @@ internal sealed class ConfigurationReload(
         return response;
     }
 
-    /// <summary>The keys in a file; null where it has mistakes.</summary>
+    /// <summary>Reads a key file. Returns null if it has errors.</summary>
     public static IReadOnlyList<ClusterKey>? ReadKeys(string file, out IReadOnlyList<Mistake> mistakes)
     {
         var list = new MistakeList(file);
@@ -110,18 +110,18 @@ internal sealed class ConfigurationReload(
         return list.IsEmpty ? keys : null;
     }
 
-    /// <summary>A key with which others seal has to stay until they use another: without it this node hears them no more.</summary>
+    /// <summary>Returns an error if the new keys omit one that a member still sends with. Without that key, this node would drop the member's packets.</summary>
     private async Task<Mistake?> WhyCutOffAsync(string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
     {
         var used = await host.ActAsync(static loop => loop.KeysOfMembers, cancellationToken);
         var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known))).ToList();
         return lost.Count == 0 ? null : new Mistake(file, 0, 0, "",
-            $"lacks key {lost[0].Key}, with which {string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))} seal now, so that this node would hear them no more. The keys stay as they are. Keep the old one as accepted until all nodes have read the new one and use it.");
+            $"does not contain key {lost[0].Key}, which is still in use by {string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))}. This node would drop those packets, so the keys were not changed. Keep the old key as accepted until all nodes have loaded the new key and use it.");
     }
 
     private static bool IsSame(ClusterKey one, ClusterKey other) => one.Id == other.Id && CryptographicOperations.FixedTimeEquals(one.Secret, other.Secret);
 
-    /// <summary>Reloads may overlap: what is said to be in use changes with the node, on the ring thread.</summary>
+    /// <summary>Replaces the keys. Reloads can overlap, so <see cref="Keys"/> is updated together with the node, on the ring thread.</summary>
     private Task ExchangeAsync(IReadOnlyList<ClusterKey> keys, CancellationToken cancellationToken) => host.ActAsync(
         loop =>
         {
@@ -134,7 +134,7 @@ internal sealed class ConfigurationReload(
     {
         var (resources, members, strangers) = await host.ActAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [], loop.Strangers), cancellationToken);
-        var file = ConfigurationCheck.ReadAgain(running.File);   // last: of reloads that overlap, the later one tells the newer file
+        var file = ConfigurationCheck.ReadAgain(running.File);   // read last, so that the later of two overlapping reloads announces the newer file
         if (file.Configuration is { } read && (Renumbered(read, members) ?? WithoutWitness(read, members)) is { } mistake) file = new ConfigurationResult(null, [mistake], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Mistakes.Select(Mistake));
@@ -147,18 +147,18 @@ internal sealed class ConfigurationReload(
         return (file, response);
     }
 
-    /// <summary>A node that runs keeps its number: by another one it would be a stranger, and its votes be missing.</summary>
+    /// <summary>Returns an error if the file changes the id of a running node. The node would be unknown under its old id, and its votes would be missing.</summary>
     private Mistake? Renumbered(ClusterConfiguration file, List<NodeId> members)
     {
         var changed = file.Nodes.FirstOrDefault(each => current.Value.Find(each.Name) is { IsListener: false } before && before.Id != each.Id && members.Contains(before.Id));
         return changed is null ? null : new Mistake(file.File, 0, 0, $"nodes.{changed.Name}.id",
-            $"is {changed.Id}, and {changed.Name} runs with {current.Value.Find(changed.Name)!.Id}. Nothing is changed. Give it its number back; to give it another one, take it out of the file, reload, and stop it first.");   // found above
+            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.Find(changed.Name)!.Id}. Nothing was changed. Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");   // the search above found this node
     }
 
     private Mistake? WithoutWitness(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && Reserve.WhyStopped(file, current.Value, members) is { } why ? new Mistake(file.File, 0, 0, "quorum.witness.address", why) : null;
 
-    /// <summary>Cluster-wide settings are compared with the configuration in force, this machine's own with those that it was started with; roles are taken up by each reload.</summary>
+    /// <summary>Lists the differences between a file and the running settings. Cluster-wide settings are compared with the active configuration, node-local ones with their startup values, and roles with the last reload.</summary>
     private IEnumerable<Proto.ConfigurationDifference> Differences(ClusterConfiguration file)
     {
         var now = current.Value with { Api = running.Api with { Roles = File.Api.Roles }, Telemetry = running.Telemetry, KeyFile = running.KeyFile };
@@ -169,7 +169,7 @@ internal sealed class ConfigurationReload(
         });
     }
 
-    /// <summary>A daemon that was started without resources has no keeper.</summary>
+    /// <summary>Lists the differences in resources. They need a restart if the daemon started without resources, because it then has no keeper.</summary>
     private IEnumerable<Proto.ConfigurationDifference> Differences(ClusterConfiguration file, FailoverState resources)
     {
         if (resources.Section == file.ResourcesDigest) return [];
@@ -181,11 +181,11 @@ internal sealed class ConfigurationReload(
         });
     }
 
-    /// <summary>What the members agreed on does not say it: each has it from its own file.</summary>
+    /// <summary>Fills in whether a failed stop triggers fencing. That setting is not replicated; each node takes it from its own file.</summary>
     private ResourceSpec WithStopFailure(ResourceSpec spec) =>
         spec with { FencesOnStopFailure = File.Resources.FirstOrDefault(own => own.Name == spec.Name)?.FencesOnStopFailure ?? spec.Exclusive };
 
-    /// <summary>Agreed on by the members, or taken up by each reload: without a restart.</summary>
+    /// <summary>Returns true if a setting takes effect without a restart, either by cluster-wide agreement or on each reload.</summary>
     private static bool IsOfCluster(string what) => what.Split('.')[0] is "nodes" or "quorum" or "timing" or "fencing";
 
     // Secrets are compared, never shown.
@@ -194,7 +194,7 @@ internal sealed class ConfigurationReload(
         var (before, after) = (Describe(now), Describe(file));
         if (before != after) return new Proto.ConfigurationDifference { What = "keys", Running = before, File = after };
         var isSame = now.All(key => file.Any(other => IsSame(other, key)));
-        return isSame ? null : new Proto.ConfigurationDifference { What = "keys", Running = before, File = $"{after}, with other secrets" };
+        return isSame ? null : new Proto.ConfigurationDifference { What = "keys", Running = before, File = $"{after}, with different secrets" };
     }
 
     private static string Describe(IEnumerable<ClusterKey> keys) =>

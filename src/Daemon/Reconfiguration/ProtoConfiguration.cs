@@ -8,15 +8,15 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>What is in force for the cluster, and what the files of its members say, as the API shows it.</summary>
-/// <param name="current">Knows the nodes.</param>
-/// <param name="views">Who is here.</param>
-/// <param name="reload">Knows this machine's file.</param>
+/// <summary>Converts the cluster's active configuration and its members' files to the API's form.</summary>
+/// <param name="current">Provides the node names.</param>
+/// <param name="views">Provides the current members.</param>
+/// <param name="reload">Provides the local configuration file.</param>
 internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHistory views, ConfigurationReload reload)
 {
-    /// <summary>Who is shown, in a fixed order.</summary>
-    /// <param name="state">Of nodes, votes, quorum and times.</param>
-    /// <param name="resources">Of the section of resources, which is agreed on for itself.</param>
+    /// <summary>Builds the response, with one entry for each configured or present node in id order.</summary>
+    /// <param name="state">The state of the nodes, votes, quorum and timing settings.</param>
+    /// <param name="resources">The state of the resources section, which is agreed on separately.</param>
     public Proto.GetConfigurationResponse Of(ClusterConfigurationState state, FailoverState resources)
     {
         var inForce = SharedText.Apply(reload.File, state.InForce.Text, out _) ?? current.Value;
@@ -25,7 +25,7 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
         foreach (var node in inForce.Nodes.Select(static node => node.Id).Union(members).Order())
             response.Files.Add(WithResources(File(node, members.Contains(node), state.Files.FirstOrDefault(file => file.Node == node), state.InForce, inForce), resources));
         response.Settled = state.Waits.Length == 0 && state.Coming.Count == 0 && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
-        response.State = response.Settled ? "every file says what is in force" : Sentence(state, resources, response);
+        response.State = response.Settled ? "all configuration files match the active configuration" : Sentence(state, resources, response);
         return response;
     }
 
@@ -33,24 +33,24 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
     {
         if (!resources.IsPrimary || !resources.Differing.Any(node => node.Value == file.Node)) return file;
         if (file.State == Proto.NodeFileState.InForce) file.State = Proto.NodeFileState.Differs;
-        file.Differences.Add(new Proto.ConfigurationDifference { What = "resources", Running = resources.Section == 0 ? "none, because the files differ" : "the section in force", File = "another section" });
+        file.Differences.Add(new Proto.ConfigurationDifference { What = "resources", Running = resources.Section == 0 ? "none, because the files differ" : "the active section", File = "a different section" });
         return file;
     }
 
     private string Sentence(ClusterConfigurationState state, FailoverState resources, Proto.GetConfigurationResponse response)
     {
         if (state.Waits.Length > 0) return QuorumSentence.WithNames(state.Waits, current.NameOf);
-        if (state.Coming.Count > 0) return "the change is under way";
+        if (state.Coming.Count > 0) return "the configuration change is in progress";
         string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
         if (old.Length == 0)
         {
             var names = string.Join(", ", resources.Differing.Select(node => current.NameOf(node) ?? $"node {node}"));
             return resources.Section == 0
-                ? $"no resources are in force, because the resources sections of {names} are not the same; copy the right file to each node, then once: mbr config reload"
-                : $"the resources section of {names} is not the one in force; copy the right file to each node, then once: mbr config reload";
+                ? $"no resources are active, because the resources sections of {names} differ; copy the correct file to each node, then run once: mbr config reload"
+                : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: mbr config reload";
         }
 
-        return old.Length == 1 ? $"{old[0]} runs an older version, which cannot take part in a change; upgrade it first" : $"{string.Join(", ", old)} run an older version, which cannot take part in a change; upgrade them first";
+        return old.Length == 1 ? $"{old[0]} runs an older version that does not support configuration changes; upgrade it first" : $"{string.Join(", ", old)} run an older version that does not support configuration changes; upgrade them first";
     }
 
     private Proto.NodeFile File(NodeId node, bool isMember, MemberFile? file, Electorate inForce, ClusterConfiguration shown)

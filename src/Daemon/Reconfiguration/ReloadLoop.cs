@@ -4,13 +4,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Reads keys, roles and configuration again when SIGHUP comes or an operator asks all nodes for it, and says in the log what came of it.</summary>
-/// <param name="feed">Says when.</param>
-/// <param name="reload">Reads the files.</param>
-/// <param name="logger">Gets the lines.</param>
+/// <summary>Reloads the keys, roles and configuration on SIGHUP or on an operator's cluster-wide reload, and logs the result.</summary>
+/// <param name="feed">Signals when to reload.</param>
+/// <param name="reload">Reads and applies the files.</param>
+/// <param name="logger">Logs the result.</param>
 internal sealed class ReloadLoop(ConfigurationFeed feed, ConfigurationReload reload, ILogger logger)
 {
-    /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
+    /// <summary>Handles reload requests until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -22,11 +22,11 @@ internal sealed class ReloadLoop(ConfigurationFeed feed, ConfigurationReload rel
         }
         catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
-    /// <summary>The key file stands for itself: keys can be changed while a new configuration is being written.</summary>
+    /// <summary>Reads the key file independently of the configuration file, so that keys can be rotated while the configuration is being edited.</summary>
     private IReadOnlyList<ClusterKey>? ReadKeys()
     {
         var keys = ConfigurationReload.ReadKeys(reload.KeysFrom, out var mistakes);
@@ -40,7 +40,7 @@ internal sealed class ReloadLoop(ConfigurationFeed feed, ConfigurationReload rel
         if (read.Mistakes.Count > 0) return;
         var file = reload.File.File;
         var (restart, cluster) = (Names(read, needsRestart: true), Names(read, needsRestart: false));
-        Log.ConfigurationRead(logger, file, cluster.Length == 0 ? "it says what is in force" : $"it says otherwise than what is in force: {cluster}");
+        Log.ConfigurationRead(logger, file, cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
         if (restart.Length > 0) Log.ConfigurationNeedsRestart(logger, file, restart);
     }
 

@@ -6,14 +6,14 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>What a file would cost the cluster at the moment at which it comes into force: a node that counts and does not run uses up votes that others could have lost, and another witness has
-/// to be reached first. Pure.</summary>
+/// <summary>Predicts how a new configuration file would affect quorum when it takes effect. A new voter that is not running reduces the failures that the cluster can tolerate,
+/// and a new witness gives no votes until it has been reached. All methods are pure.</summary>
 internal static class Reserve
 {
-    /// <summary>What to know before it is done, in a few sentences; empty: nothing.</summary>
-    /// <param name="file">Says who is to count.</param>
-    /// <param name="known">Who counts now.</param>
-    /// <param name="here">Who runs.</param>
+    /// <summary>Returns a warning if the file adds voters that are not running; otherwise an empty string.</summary>
+    /// <param name="file">The new configuration.</param>
+    /// <param name="known">The current voters.</param>
+    /// <param name="here">The nodes that are running.</param>
     public static string Caution(ClusterConfiguration file, IReadOnlyCollection<NodeId> known, IReadOnlyCollection<NodeId> here)
     {
         List<NodeConfiguration> absent = [.. file.Nodes.Where(node => node.Votes > 0 && !known.Contains(node.Id) && !here.Contains(node.Id))];
@@ -21,26 +21,26 @@ internal static class Reserve
         var names = string.Join(", ", absent.Select(static node => node.Name));
         var full = QuorumRule.Full(file.QuorumOptions(file.Nodes[0].Id));
         var votes = file.Nodes.Where(node => here.Contains(node.Id)).Aggregate(file.Quorum.Witness?.Votes ?? 0, static (sum, node) => sum + node.Votes);
-        var then = votes < full.Needed ? "the change waits until enough of them run"
-            : votes == full.Needed ? "the loss of one more node stops the cluster"
-            : string.Create(CultureInfo.InvariantCulture, $"{votes - full.Needed} of them may still be lost");
+        var then = votes < full.Needed ? "the change waits until enough nodes are running"
+            : votes == full.Needed ? "one more node failure would lose quorum"
+            : string.Create(CultureInfo.InvariantCulture, $"the cluster can lose {votes - full.Needed} more of them");
         return string.Create(CultureInfo.InvariantCulture,
-            $"{names} {(absent.Count == 1 ? "does" : "do")} not run yet and will count: {full.Needed} of {full.Expected} votes are needed then, {votes} are here, and {then}. Better start membershipd on {names} first, with the new file: it waits beside the cluster until this one is reloaded.");
+            $"{names} {(absent.Count == 1 ? "is" : "are")} not running yet but will have votes. Quorum will need {full.Needed} of {full.Expected} votes; {votes} are present, so {then}. It is safer to start membershipd on {names} first, with the new file. It then waits outside the cluster until you reload.");
     }
 
-    /// <summary>Why this side would stop: it needs the votes of its witness now, and the file has another one. Null: it would not.</summary>
-    /// <param name="file">Names the witness.</param>
-    /// <param name="inForce">Names the present one.</param>
-    /// <param name="here">Who runs.</param>
+    /// <summary>Returns an error if the file replaces the witness while this partition needs the witness's votes for quorum; otherwise null.</summary>
+    /// <param name="file">The new configuration.</param>
+    /// <param name="inForce">The active configuration.</param>
+    /// <param name="here">The nodes that are running.</param>
     public static string? WhyStopped(ClusterConfiguration file, ClusterConfiguration inForce, IReadOnlyCollection<NodeId> here)
     {
         if (file.Quorum.Witness is not { } next || inForce.Quorum.Witness is not { } now || Name(next) == Name(now)) return null;
         var full = QuorumRule.Full(file.QuorumOptions(file.Nodes[0].Id));
         var votes = file.Nodes.Where(node => here.Contains(node.Id)).Aggregate(0UL, static (sum, node) => sum + node.Votes);
         return votes >= full.Needed ? null : string.Create(CultureInfo.InvariantCulture,
-            $"is {Name(next)}, and the nodes that are here need the votes of {Name(now)} now: they have {votes} of {full.Needed}, and would stop until the new witness knows them. Nothing is changed. Bring the missing nodes back first.");
+            $"is {Name(next)}, but the running nodes currently depend on the votes of {Name(now)}. They have {votes} of the {full.Needed} votes needed, and would lose quorum until the new witness accepts them. Nothing was changed. Bring the missing nodes back first.");
     }
 
-    // A witness gives its votes by the algorithm of its own file only.
+    // The algorithm is part of the name, because a witness grants votes only under the algorithm in its own configuration.
     private static string Name(WitnessConfiguration witness) => $"{witness.Address} with algorithm {WitnessCodec.Word(witness.Algorithm)}";
 }

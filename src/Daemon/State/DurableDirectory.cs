@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Membership.Daemon.State;
 
-/// <summary>A directory that one process has for itself, and files in it that are there as a whole or not at all.</summary>
+/// <summary>A directory that one process locks exclusively, and whose files are replaced atomically and durably.</summary>
 internal sealed class DurableDirectory : IDisposable
 {
     private const string LockName = "lock";
@@ -21,15 +21,15 @@ internal sealed class DurableDirectory : IDisposable
         if (_directory < 0) throw Failed("open the state directory", path);
     }
 
-    /// <summary>Where it is.</summary>
+    /// <summary>The directory's absolute path.</summary>
     public string Path { get; }
 
-    /// <summary>Creates (0700) or opens the directory and takes its lock; null when the process <paramref name="owner"/> has it.</summary>
-    /// <param name="path">Absolute.</param>
-    /// <param name="temporary">Name of the file that is written before it takes the place of another.</param>
-    /// <param name="consequence">Ends the message of every failure: what does not go on, and the remedy.</param>
-    /// <param name="owner">Number of the process that has it.</param>
-    /// <exception cref="StateException">74: it cannot be used.</exception>
+    /// <summary>Creates (mode 0700) or opens the directory and locks it. Returns null if another process holds the lock.</summary>
+    /// <param name="path">The absolute path.</param>
+    /// <param name="temporary">The name of the temporary file that is written and then renamed over its target.</param>
+    /// <param name="consequence">The text appended to every error message, stating the consequence and the fix.</param>
+    /// <param name="owner">The id of the process that holds the lock, if it is held.</param>
+    /// <exception cref="StateException">The directory cannot be used (exit code 74).</exception>
     public static DurableDirectory? Open(string path, string temporary, string consequence, out string owner)
     {
         var directory = new DurableDirectory(path, temporary, consequence);
@@ -47,8 +47,8 @@ internal sealed class DurableDirectory : IDisposable
         return null;
     }
 
-    /// <summary>The first <paramref name="bytesMax"/> bytes of a file; null when there is none.</summary>
-    /// <exception cref="StateException">74: it cannot be read.</exception>
+    /// <summary>Reads up to <paramref name="bytesMax"/> bytes of a file. Returns null if the file does not exist.</summary>
+    /// <exception cref="StateException">The file cannot be read (exit code 74).</exception>
     public byte[]? Read(string name, int bytesMax)
     {
         var file = Posix.OpenAt(_directory, name, Posix.ReadOnly | Posix.NoFollow | Posix.CloseOnExec, 0);
@@ -60,8 +60,8 @@ internal sealed class DurableDirectory : IDisposable
         return length < 0 ? throw Failed("read", $"{Path}/{name}", errno) : bytes[..length];
     }
 
-    /// <summary>Returns once the file has the new content for good; until then it keeps the old one.</summary>
-    /// <exception cref="StateException">74: it is not durable.</exception>
+    /// <summary>Replaces a file atomically, and returns once the new content is durable.</summary>
+    /// <exception cref="StateException">The content could not be made durable (exit code 74).</exception>
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
         var temporary = $"{Path}/{_temporary}";
@@ -80,7 +80,7 @@ internal sealed class DurableDirectory : IDisposable
         if (Posix.Sync(_directory) != 0) throw Failed("sync", Path);
     }
 
-    /// <summary>Keeps a file beside as NAME.unreadable.</summary>
+    /// <summary>Renames a corrupt file to NAME.unreadable, so that it is kept but no longer used.</summary>
     public void SetAside(string name)
     {
         if (Posix.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Posix.Enoent) throw Failed("rename", $"{Path}/{name}");
@@ -91,7 +91,7 @@ internal sealed class DurableDirectory : IDisposable
     {
         if (_lock >= 0)
         {
-            _ = Posix.Lock(_lock, Posix.Unlock);   // a process that is just being started has a copy of the descriptor until it runs its own program
+            _ = Posix.Lock(_lock, Posix.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
             _ = Libc.Close(_lock);
         }
 

@@ -5,21 +5,21 @@ using System.Text;
 
 namespace Membership.Daemon.State;
 
-/// <summary>A file of a state directory: eight letters that say what it holds, its generation as 64-bit little-endian, the content, and the SHA-256 of all before it.</summary>
-/// <param name="letters">The eight letters.</param>
-/// <param name="write">The bytes of a content.</param>
-/// <param name="read">The content of bytes; null when they are none.</param>
+/// <summary>The format of a state file: an 8-byte magic string, a 64-bit little-endian generation, the content, and the SHA-256 of all preceding bytes.</summary>
+/// <param name="letters">The eight ASCII characters that identify the file type.</param>
+/// <param name="write">Serializes the content.</param>
+/// <param name="read">Parses the content; returns null if it is malformed.</param>
 internal sealed class FileFormat<T>(string letters, Func<T, byte[]> write, Func<ReadOnlySpan<byte>, T?> read)
     where T : class
 {
-    /// <summary>No file is longer.</summary>
+    /// <summary>The maximum file size in bytes.</summary>
     public int BytesMax { get; init; } = 128 * 1024;
 
     private const int HeadBytes = 16;
 
     private readonly byte[] _letters = Encoding.ASCII.GetBytes(letters);
 
-    /// <summary>The bytes of a file.</summary>
+    /// <summary>Encodes a complete file, including its header and checksum.</summary>
     public byte[] Encode(ulong generation, T content)
     {
         var body = write(content);
@@ -31,7 +31,7 @@ internal sealed class FileFormat<T>(string letters, Func<T, byte[]> write, Func<
         return bytes;
     }
 
-    /// <summary>Reads the bytes of a file; false when a single bit of it is not as it was written.</summary>
+    /// <summary>Decodes a file. Returns false if its size, magic string, checksum or content is invalid.</summary>
     public bool TryDecode(ReadOnlySpan<byte> bytes, out ulong generation, [NotNullWhen(true)] out T? content)
     {
         (generation, content) = (0, null);

@@ -3,31 +3,31 @@ using Membership.Replication;
 
 namespace Membership.Daemon.State;
 
-/// <summary>Makes ring sequences and the records of quorum and of the tables durable without ever blocking its caller.</summary>
+/// <summary>Persists ring sequence reservations, the quorum record and the replicated tables, without ever blocking the caller.</summary>
 internal interface IReservationStore
 {
-    /// <summary>Make sequences up to <paramref name="upTo"/> durable, then tell the sink. At most one request is under way.</summary>
+    /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, then notifies the sink. At most one request may be in progress.</summary>
     void Request(ulong upTo, IReservationSink sink);
 
-    /// <summary>Make quorum's record durable, then tell the sink. Of records that wait, the newest alone is written.</summary>
+    /// <summary>Persists the quorum record, then notifies the sink. If several records are queued, only the newest is written.</summary>
     void Persist(QuorumRecord record, IReservationSink sink);
 
-    /// <summary>The same for the replicated tables.</summary>
+    /// <summary>Persists the record of the replicated tables, then notifies the sink. If several records are queued, only the newest is written.</summary>
     void Persist(TableRecord record, IReservationSink sink);
 }
 
-/// <summary>Hears from the persistence thread.</summary>
+/// <summary>Receives the results of writes. Called on the persistence thread.</summary>
 internal interface IReservationSink
 {
-    /// <summary>Sequences up to <paramref name="upTo"/> are on disk in two generations' worth of safety.</summary>
+    /// <summary>Reports that the reservation up to <paramref name="upTo"/> is durable in both copies.</summary>
     void Reserved(ulong upTo);
 
-    /// <summary>This record is on disk, in two generations.</summary>
+    /// <summary>Reports that the quorum record is durable in both copies.</summary>
     void QuorumPersisted(QuorumRecord record);
 
-    /// <summary>This record is on disk, in two generations.</summary>
+    /// <summary>Reports that the record of the replicated tables is durable in both copies.</summary>
     void TablesPersisted(TableRecord record);
 
-    /// <summary>The write failed; the message names path and errno. The node must leave.</summary>
+    /// <summary>Reports that a write failed, so the node must leave the cluster. The message includes the path and the errno.</summary>
     void ReservationFailed(string message);
 }

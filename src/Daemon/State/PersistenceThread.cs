@@ -2,17 +2,17 @@ using System.Collections.Concurrent;
 
 namespace Membership.Daemon.State;
 
-/// <summary>Does the writing that must not hold up the ring thread, in order, on a thread of its own.</summary>
+/// <summary>Performs disk writes in order on a dedicated thread, so that they never block the ring thread.</summary>
 internal sealed class PersistenceThread : IDisposable
 {
-    /// <summary>Requests waiting at most. The ring has one reservation under way at a time, and of each record one waits, so a full queue is a broken ring.</summary>
+    /// <summary>The maximum number of queued writes. The ring queues at most one reservation and one record of each kind, so a full queue indicates a bug.</summary>
     private const int Capacity = 8;
 
     private readonly BlockingCollection<(Action Write, IReservationSink Sink)> _requests = new(Capacity);
     private readonly Action _failed;
     private readonly Thread _thread;
 
-    /// <param name="failed">Told of each write that failed, before its requester is.</param>
+    /// <param name="failed">Called for each failed write, before its sink is notified.</param>
     public PersistenceThread(Action failed)
     {
         _failed = failed;
@@ -20,14 +20,14 @@ internal sealed class PersistenceThread : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Queues a write without waiting. The sink hears of its failure.</summary>
+    /// <summary>Queues a write without blocking. A failure is reported to the sink.</summary>
     /// <exception cref="InvalidOperationException">The queue is full or closed.</exception>
     public void Request(Action write, IReservationSink sink)
     {
-        if (!_requests.TryAdd((write, sink))) throw new InvalidOperationException($"more than {Capacity} writes are under way");
+        if (!_requests.TryAdd((write, sink))) throw new InvalidOperationException($"more than {Capacity} writes are queued");
     }
 
-    /// <summary>Finishes what is queued, then ends.</summary>
+    /// <summary>Completes the queued writes, then stops the thread.</summary>
     public void Dispose()
     {
         _requests.CompleteAdding();

@@ -1,15 +1,15 @@
 namespace Membership.Daemon.State;
 
-/// <summary>Makes records of one kind durable on the persistence thread: of those that wait the newest alone is written.</summary>
+/// <summary>Persists records of one kind on the persistence thread. If several are queued, only the newest is written.</summary>
 internal sealed class RecordWriter<T>(PersistenceThread thread, TwinFiles<T> files)
     where T : class
 {
     private T? _newest;
 
-    /// <summary>Queues a record without waiting; it takes the place of one that still waits.</summary>
-    /// <param name="record">What is written.</param>
-    /// <param name="written">Told on the persistence thread once this record, and with it all before it, is durable.</param>
-    /// <param name="sink">Hears of a failure.</param>
+    /// <summary>Queues a record without blocking. It replaces any record that is still queued.</summary>
+    /// <param name="record">The record to write.</param>
+    /// <param name="written">Called on the persistence thread once the record, which supersedes all earlier ones, is durable.</param>
+    /// <param name="sink">Notified if the write fails.</param>
     public void Write(T record, Action<T> written, IReservationSink sink)
     {
         if (Interlocked.Exchange(ref _newest, record) is null) thread.Request(() => WriteNewest(written), sink);
@@ -17,7 +17,7 @@ internal sealed class RecordWriter<T>(PersistenceThread thread, TwinFiles<T> fil
 
     private void WriteNewest(Action<T> written)
     {
-        var record = Interlocked.Exchange(ref _newest, null)!;   // only this thread takes it, once for each request
+        var record = Interlocked.Exchange(ref _newest, null)!;   // not null: only this thread takes the record, once per queued write
         files.Write(record);
         written(record);
     }

@@ -5,30 +5,30 @@ using Membership.Totem;
 
 namespace Membership.Daemon.State;
 
-/// <summary>Ring sequences up to <paramref name="UpTo"/> may be in use.</summary>
+/// <summary>Records that ring sequence numbers up to <paramref name="UpTo"/> may have been used.</summary>
 internal sealed record Reservation(ulong UpTo);
 
-/// <summary>The state directory of one node: an exclusive lock, the reservations of ring sequences, and the records of quorum and of the replicated tables.</summary>
+/// <summary>A node's exclusively locked state directory. It holds the ring sequence reservation, the quorum record and the replicated tables.</summary>
 /// <remarks>
-/// Format and recovery: docs/operating/state-directory.md. Every reservation is written to both
-/// files, one after the other, before it is confirmed, so that losing any one file never loses a confirmed number however far a number jumped.
+/// See docs/operating/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is confirmed.
+/// Losing one file therefore never loses a confirmed number, however far the number jumped.
 /// </remarks>
 internal sealed class StateDirectory : IReservationStore, IDisposable
 {
-    /// <summary>Ring sequences skipped when one file of the reservation is lost: twice as many as are reserved at a time.</summary>
+    /// <summary>The number of ring sequence numbers to skip when one reservation file is lost: two reservation blocks.</summary>
     public const ulong SafetySequences = 2 * TotemNode.ReservationBlock;
 
-    private const string Consequence = "Ring sequences must be durable before they are used, so the node does not go on. "
-        + "Fix: make room or repair the file system (df, dmesg), and check that the daemon's user owns the directory; then start again.";
+    private const string Consequence = "The node cannot continue, because ring sequence numbers must be saved before they are used. "
+        + "Fix: free disk space or repair the file system (df, dmesg), and check that the daemon's user owns the directory. Then restart the daemon.";
 
-    /// <summary>How a reservation is written: the sequence as 64-bit little-endian.</summary>
+    /// <summary>The format of the reservation file. Its content is the sequence number, 64-bit little-endian.</summary>
     public static readonly FileFormat<Reservation> ReservationFile = new(
         "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo), bytes => bytes.Length == 8 ? new Reservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
 
-    /// <summary>How quorum's record is written: as in docs/protocol/wire.md, "Quorum".</summary>
+    /// <summary>The format of the quorum file. See docs/protocol/wire.md, "Quorum".</summary>
     public static readonly FileFormat<QuorumRecord> QuorumFile = new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
 
-    /// <summary>How the record of the replicated tables is written: as in docs/protocol/wire.md, "Replicated tables". 500 resources with long commands fit.</summary>
+    /// <summary>The format of the tables file, large enough for 500 resources with long commands. See docs/protocol/wire.md, "Replicated tables".</summary>
     public static readonly FileFormat<TableRecord> TablesFile = new("MBRTABL1", record => record.Encode(), TableRecord.Decode) { BytesMax = 16 * 1024 * 1024 };
 
     private readonly DurableDirectory _directory;
@@ -50,41 +50,41 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         _tables = new TwinFiles<TableRecord>(directory, "tables", TablesFile);
         if ((File.GetUnixFileMode(directory.Path) & UnixFileMode.OtherWrite) != 0)
         {
-            throw new StateException(ExitCode.BadState, $"{directory.Path}: everybody may write into the state directory and could set ring sequences back. "
+            throw new StateException(ExitCode.BadState, $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
                 + $"The daemon does not start. Fix: chmod 700 {directory.Path}");
         }
 
         RingSequence = LoadSequence(acceptNewIdentity, time);
-        Reserve(RingSequence);   // both files are whole again, or the start ends here. More is reserved when a ring is to be formed: a daemon that fails to start, again and again, uses nothing up
+        Reserve(RingSequence);   // repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers
         QuorumRecord = LoadRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
         _thread = new PersistenceThread(() => WriteFailed?.Invoke());
         (_recordWriter, _tableWriter) = (new RecordWriter<QuorumRecord>(_thread, _records), new RecordWriter<TableRecord>(_thread, _tables));
     }
 
-    /// <summary>Highest ring sequence an earlier start may have used: <c>NodeStart.RingSequence</c>.</summary>
+    /// <summary>The highest ring sequence number that an earlier run may have used, for <c>NodeStart.RingSequence</c>.</summary>
     public ulong RingSequence { get; }
 
-    /// <summary>What an earlier start knew of quorum: <c>NodeStart.QuorumRecord</c>; null on a first start.</summary>
+    /// <summary>The quorum record of the previous run, for <c>NodeStart.QuorumRecord</c>; null on the first start.</summary>
     public QuorumRecord? QuorumRecord { get; }
 
-    /// <summary>What an earlier start knew of the replicated tables: <c>NodeStart.Tables</c>; null on a first start.</summary>
+    /// <summary>The replicated tables of the previous run, for <c>NodeStart.Tables</c>; null on the first start.</summary>
     public TableRecord? Tables { get; }
 
-    /// <summary>What the operator should know about how the state was read (an unreadable generation); null when all was well.</summary>
+    /// <summary>A warning for the operator about loading the state, such as an unreadable copy; null if there is none.</summary>
     public string? Warning { get; private set; }
 
-    /// <summary>Told of each write that failed, on the persistence thread; it must neither throw nor wait.</summary>
+    /// <summary>Called on the persistence thread for each failed write. Must not throw or block.</summary>
     public Action? WriteFailed { get; set; }
 
-    /// <summary>Creates (0700) or opens the directory, takes its lock and reads the newest reservation.</summary>
-    /// <exception cref="StateException">Locked by another daemon or unreadable (exit code 65), or not writable (74). The message names path, cause and remedy.</exception>
+    /// <summary>Creates (mode 0700) or opens the directory, locks it and loads the newest state.</summary>
+    /// <exception cref="StateException">The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause and the fix.</exception>
     public static StateDirectory Open(string path, bool acceptNewIdentity, TimeProvider? time = null)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         var directory = DurableDirectory.Open(path, "ring.new", Consequence, out var owner)
-            ?? throw new StateException(ExitCode.BadState, $"{path}: in use by another membershipd (process {owner}). This one does not start. "
-                + "Fix: stop the other, or give each its own --state-dir.");
+            ?? throw new StateException(ExitCode.BadState, $"{path}: the state directory is in use by another membershipd (process {owner}). This daemon does not start. "
+                + "Fix: stop the other daemon, or give each daemon its own --state-dir.");
         try
         {
             return new StateDirectory(directory, acceptNewIdentity, time ?? TimeProvider.System);
@@ -102,10 +102,10 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
 
     public void Persist(TableRecord record, IReservationSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
-    /// <summary>The ring has ended, and used no sequence above this one: the next start goes on there. So restarts do not run ahead of the clock, at which a lost directory begins anew.</summary>
+    /// <summary>Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.</summary>
     public void GiveBack(ulong used) => _used = used;
 
-    /// <summary>Finishes a write under way, ends the persistence thread and releases the lock.</summary>
+    /// <summary>Completes pending writes, stops the persistence thread and releases the lock.</summary>
     public void Dispose()
     {
         if (_isDisposed) return;
@@ -116,8 +116,8 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     }
 
     /// <summary>
-    /// Where a directory begins that knows nothing: at the seconds since 2020. The fencing tokens of locks rise with ring sequences, and stores remember them when all nodes have lost their state. 0 where the clock says less than 2020,
-    /// or so much that no token could follow.
+    /// Returns the first ring sequence number of an empty directory: the seconds since 2020. Fencing tokens derive from ring sequence numbers, and external stores remember them even if all nodes lose their state.
+    /// Returns 0 if the clock is before 2020, or so far ahead that no higher token would fit.
     /// </summary>
     private static ulong FirstSequence(TimeProvider time) =>
         time.GetUtcNow() - new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero) is { TotalSeconds: > 0 and < 1L << 31 } since ? (ulong)since.TotalSeconds : 0;
@@ -125,13 +125,13 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private ulong LoadSequence(bool acceptNewIdentity, TimeProvider time)
     {
         var newest = Load(
-            _reservations, acceptNewIdentity, "the ring sequences this node has used are unknown", "it could use one again",
-            "both reservations were unreadable; starting as a new node on request (--accept-new-identity). The old files are kept as *.unreadable.");
+            _reservations, acceptNewIdentity, "the ring sequence numbers that this node has used are unknown", "it could reuse one",
+            "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). The old files are kept as *.unreadable.");
         if (newest is null) return FirstSequence(time);
         if (_reservations.Lost is { } lost)
         {
-            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other generation is used, and {SafetySequences} ring sequences are "
-                + "skipped to be safe; both files are whole again. If this repeats, check the disk.");
+            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other copy is used, and {SafetySequences} ring sequence numbers are "
+                + "skipped for safety. Both files have been rewritten. If this happens again, check the disk.");
         }
 
         return _reservations.AreWhole ? newest.UpTo : newest.UpTo + SafetySequences;
@@ -140,13 +140,13 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private QuorumRecord? LoadRecord(bool acceptNewIdentity)
     {
         var newest = Load(
-            _records, acceptNewIdentity, "what this node agreed to about votes is unknown", "it could help to form a second quorate side",
-            "both files of quorum were unreadable; starting without them on request (--accept-new-identity). They are kept as *.unreadable.");
+            _records, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
+            "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
         WarnOfLost(_records);
         if (newest?.Terms.RulesNumber > QuorumOptions.NewestRules)
         {
-            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster goes by rules that only newer versions know (number {newest.Terms.RulesNumber}, this one knows {QuorumOptions.NewestRules}). "
-                + "The daemon does not start, because it would have no part in anything. Fix: install the newer version again.");
+            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Terms.RulesNumber}, but this release supports only versions up to {QuorumOptions.NewestRules}. "
+                + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
         return newest;
@@ -155,8 +155,8 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private TableRecord? LoadTables(bool acceptNewIdentity)
     {
         var newest = Load(
-            _tables, acceptNewIdentity, "what operators said about resources is unknown", "it could start what one of them stopped",
-            "both files of the resources were unreadable; starting without them on request (--accept-new-identity). They are kept as *.unreadable.");
+            _tables, acceptNewIdentity, "earlier operator commands for resources are unknown", "it could start a resource that an operator stopped",
+            "both resource state files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
         WarnOfLost(_tables);
         return newest;
     }
@@ -165,10 +165,10 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         where T : class
     {
         if (files.Lost is null) return;
-        AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other generation is used. If this repeats, check the disk.");
+        AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. If this happens again, check the disk.");
     }
 
-    /// <summary>The newer content; null on a first start, or when neither file is readable and the operator accepts it.</summary>
+    /// <summary>Loads the newer of the two copies. Returns null on the first start, or if neither is readable and the operator passed --accept-new-identity.</summary>
     private T? Load<T>(TwinFiles<T> files, bool acceptNewIdentity, string unknown, string danger, string accepted)
         where T : class
     {
@@ -177,8 +177,8 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         if (!acceptNewIdentity)
         {
             throw new StateException(ExitCode.BadState, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
-                + $"The daemon does not start, because {danger}. Fix: restore the directory; or, when its content is lost, start once with "
-                + "--accept-new-identity (the files are kept beside as *.unreadable).");
+                + $"The daemon does not start, because {danger}. Fix: restore the directory. If its content is lost, start once with "
+                + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
 
         files.SetAside();
@@ -196,7 +196,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         }
         catch (StateException)
         {
-            WriteFailed?.Invoke();   // what was reserved stays so, and the next start goes on after it
+            WriteFailed?.Invoke();   // the larger reservation stays valid, and the next run continues after it
         }
     }
 
@@ -206,7 +206,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         sink.Reserved(upTo);
     }
 
-    /// <summary>Makes a number durable. One below the newest is raised to it: what was reserved stays reserved.</summary>
+    /// <summary>Persists a reservation. It never lowers the current one.</summary>
     private void Reserve(ulong upTo)
     {
         _reserved = Math.Max(upTo, _reserved);

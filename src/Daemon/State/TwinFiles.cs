@@ -1,6 +1,6 @@
 namespace Membership.Daemon.State;
 
-/// <summary>A content in two files, NAME.0 and NAME.1. Both are written, one after the other, so that losing either never loses what was written.</summary>
+/// <summary>Stores one value in two copies, NAME.0 and NAME.1. Both are written in turn, so losing either file loses no completed write.</summary>
 internal sealed class TwinFiles<T>(DurableDirectory directory, string name, FileFormat<T> format)
     where T : class
 {
@@ -8,20 +8,20 @@ internal sealed class TwinFiles<T>(DurableDirectory directory, string name, File
     private readonly List<string> _missing = [];
     private ulong _generation;
 
-    /// <summary>Their name without the number.</summary>
+    /// <summary>The base name of the two files, without the suffix.</summary>
     public string Name { get; } = name;
 
-    /// <summary>Those that were not as they had been written when they were last read.</summary>
+    /// <summary>The names of the files that were corrupt at the last read.</summary>
     public List<string> Unreadable { get; } = [];
 
-    /// <summary>Both were read.</summary>
+    /// <summary>True if both files were present and valid at the last read.</summary>
     public bool AreWhole => _missing.Count + Unreadable.Count == 0;
 
-    /// <summary>One that is lost while the other was read; null when all is well. A first write that crashed has left one file.</summary>
+    /// <summary>The name of a corrupt or missing file whose other copy was valid; otherwise null. A file that is missing because the very first write was interrupted does not count.</summary>
     public string? Lost => _generation == 0 ? null : Unreadable.Concat(_generation > 1 ? _missing : []).FirstOrDefault();
 
-    /// <summary>The newer content; null when neither file is readable.</summary>
-    /// <exception cref="StateException">74: a file is there and cannot be read.</exception>
+    /// <summary>Returns the content with the higher generation, or null if neither file is valid.</summary>
+    /// <exception cref="StateException">A file exists but cannot be read (exit code 74).</exception>
     public T? Read()
     {
         T? newest = null;
@@ -37,8 +37,8 @@ internal sealed class TwinFiles<T>(DurableDirectory directory, string name, File
         return newest;
     }
 
-    /// <summary>Makes a content durable in both files; generation <c>g</c> goes to file <c>g mod 2</c>.</summary>
-    /// <exception cref="StateException">74: it is not durable.</exception>
+    /// <summary>Writes the content durably to both files. Generation <c>g</c> goes to file <c>g mod 2</c>.</summary>
+    /// <exception cref="StateException">The content could not be made durable (exit code 74).</exception>
     public void Write(T content)
     {
         foreach (var _ in _names)
@@ -49,7 +49,7 @@ internal sealed class TwinFiles<T>(DurableDirectory directory, string name, File
         }
     }
 
-    /// <summary>Keeps both files beside as *.unreadable.</summary>
+    /// <summary>Renames both files to *.unreadable, so that they are kept but no longer used.</summary>
     public void SetAside()
     {
         foreach (var name in _names) directory.SetAside(name);

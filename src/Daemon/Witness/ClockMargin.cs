@@ -2,14 +2,14 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Witness;
 
-/// <summary>Two clocks measure the same time: how much longer one of them must wait to be sure that it has passed by the other.</summary>
+/// <summary>Converts durations between two clocks whose rates may differ by the maximum allowed drift.</summary>
 internal static class ClockMargin
 {
     private const double Factor = 1 + (1.0 / QuorumOptions.ClockMargin);
 
-    /// <summary>After this time by our clock <paramref name="span"/> has passed by every other.</summary>
+    /// <summary>Returns how long to wait on this clock to be sure that <paramref name="span"/> has elapsed on every other clock.</summary>
     public static TimeSpan Outlast(TimeSpan span) => span * Factor;
 
-    /// <summary>The longest time that whoever waits for <paramref name="span"/> by another clock outlasts.</summary>
+    /// <summary>Returns the longest duration on this clock that is sure to end before <paramref name="span"/> has elapsed on another clock.</summary>
     public static TimeSpan Within(TimeSpan span) => span / Factor;
 }

@@ -7,37 +7,37 @@ using Membership.V1;
 
 namespace Membership.Daemon.Witness;
 
-/// <summary>Between messages of the witness's protocol and checked values. What cannot be a value is refused with a sentence, never taken in part.</summary>
+/// <summary>Converts between witness protocol messages and validated values. An invalid message is rejected as a whole, with a reason.</summary>
 internal static class WitnessCodec
 {
-    /// <summary>Bound of one message of the protocol: a report of the largest cluster has less than 4 KiB.</summary>
+    /// <summary>The maximum size of a protocol message. A report of the largest cluster is under 4 KiB.</summary>
     public const int MessageBytesMax = 16 * 1024;
 
     private const int DigestDigits = 16;
 
-    /// <summary>Longest settling time: that of the slowest timing a configuration may have.</summary>
+    /// <summary>The maximum settling time (worst-case failure detection time), which corresponds to the slowest timing that a configuration allows.</summary>
     public static readonly TimeSpan SettleMax = TimeSpan.FromMinutes(3);
 
-    /// <summary>Shortest lease: three renewals must fit in, over a slow line.</summary>
+    /// <summary>The minimum lease. It must allow three renewals over a slow link.</summary>
     public static readonly TimeSpan LeaseMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longest lease: for so long nobody else gets the votes of a part that fell silent.</summary>
+    /// <summary>The maximum lease. When a partition goes silent, no other can get the witness's votes for this long.</summary>
     public static readonly TimeSpan LeaseMax = TimeSpan.FromMinutes(6);
 
-    /// <summary>Reads a hello; null with the reason.</summary>
+    /// <summary>Validates a hello message. Returns null and sets the reason if it is invalid.</summary>
     public static SessionHello? Read(WitnessHello hello, out string why)
     {
         why = "";
-        if (!ConfigurationReader.IsName(hello.Cluster)) why = $"the cluster is named {Printable.Value(hello.Cluster)}, not {ConfigurationReader.NameForm}";
-        else if (!ConfigurationReader.IsName(hello.NodeName)) why = $"the node is named {Printable.Value(hello.NodeName)}, not {ConfigurationReader.NameForm}";
-        else if (hello.Node is 0 or > ushort.MaxValue) why = $"node {hello.Node} is not 1 to {ushort.MaxValue}";
+        if (!ConfigurationReader.IsName(hello.Cluster)) why = $"the cluster name is {Printable.Value(hello.Cluster)}, not {ConfigurationReader.NameForm}";
+        else if (!ConfigurationReader.IsName(hello.NodeName)) why = $"the node name is {Printable.Value(hello.NodeName)}, not {ConfigurationReader.NameForm}";
+        else if (hello.Node is 0 or > ushort.MaxValue) why = $"node id {hello.Node} is not between 1 and {ushort.MaxValue}";
         else if (hello.ConfigDigest.Length != DigestDigits || !hello.ConfigDigest.All(char.IsAsciiHexDigitLower)) why = $"the digest is {Printable.Value(hello.ConfigDigest)}, not {DigestDigits} hex digits";
-        else if (hello.Method is not (WitnessMethod.Ffsplit or WitnessMethod.Lms)) why = $"method {(int)hello.Method} is not known here";
-        else if (hello.Tie is < WitnessTie.Lowest or > WitnessTie.List) why = $"tie-breaker {(int)hello.Tie} is not known here";
-        else if (hello.TieNodes.Count > NodeTable.Max || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue)) why = "the tie-breaker's nodes are not nodes";
-        else if (Milliseconds(hello.LeaseMs) < LeaseMin || Milliseconds(hello.LeaseMs) > LeaseMax) why = $"a lease of {hello.LeaseMs} ms is not {Units.Text(LeaseMin)} to {Units.Text(LeaseMax)}";
-        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettleMax) why = $"a settling time of {hello.SettleMs} ms is not 1ms to {Units.Text(SettleMax)}";
-        else if (hello.LinkDownMs > hello.SettleMs) why = $"a settling time of {hello.SettleMs} ms is shorter than link_down, {hello.LinkDownMs} ms";
+        else if (hello.Method is not (WitnessMethod.Ffsplit or WitnessMethod.Lms)) why = $"unknown algorithm {(int)hello.Method}";
+        else if (hello.Tie is < WitnessTie.Lowest or > WitnessTie.List) why = $"unknown tie-breaker {(int)hello.Tie}";
+        else if (hello.TieNodes.Count > NodeTable.Max || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue)) why = "the tie-breaker's node list is too long or contains an invalid node id";
+        else if (Milliseconds(hello.LeaseMs) < LeaseMin || Milliseconds(hello.LeaseMs) > LeaseMax) why = $"the lease of {hello.LeaseMs} ms is not between {Units.Text(LeaseMin)} and {Units.Text(LeaseMax)}";
+        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettleMax) why = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Text(SettleMax)}";
+        else if (hello.LinkDownMs > hello.SettleMs) why = $"the settling time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
         if (why.Length > 0) return null;
         var tie = new WitnessTieBreaker(
             hello.Tie switch { WitnessTie.Highest => TieBreakerKind.Highest, WitnessTie.List => TieBreakerKind.List, _ => TieBreakerKind.Lowest },
@@ -48,7 +48,7 @@ internal static class WitnessCodec
         return hello.LinkDownMs == 0 ? read : read with { LinkDown = Milliseconds(hello.LinkDownMs) };
     }
 
-    /// <summary>A hello for the wire.</summary>
+    /// <summary>Converts a hello to its protobuf form.</summary>
     public static WitnessHello Write(SessionHello hello, string cluster, string nodeName) => new()
     {
         Cluster = cluster,
@@ -66,32 +66,32 @@ internal static class WitnessCodec
         SaysTerms = hello.SaysTerms,
     };
 
-    /// <summary>Reads a report of the node of a session; null with the reason.</summary>
+    /// <summary>Validates a report from a session's node. Returns null and sets the reason if it is invalid.</summary>
     public static NodeReport? Read(WitnessReport report, SessionHello from, out string why)
     {
         why = "";
         var members = new List<WeightedMember>();
-        if (report.Number == 0) why = "report 0 is not a number from 1";
-        else if (report.Ring is not { Representative: > 0 and <= ushort.MaxValue }) why = "a report without a ring";
-        else if (report.Heuristics is < Heuristics.None or > Heuristics.Failed) why = $"heuristics {(int)report.Heuristics} are not known here";
-        else if (report.Members.Count is 0 or > NodeTable.Max) why = $"{report.Members.Count} members are not 1 to {NodeTable.Max}";
-        else if (!TryMembers(report, members)) why = "members that are not ascending nodes whose votes add up to at most those of the cluster";
-        else if (!members.Exists(member => member.Node == from.Node && member.Boot == from.Boot)) why = $"a view without node {from.Node} itself";
-        else if (!members.Exists(member => member.Node.Value == report.Ring.Representative)) why = "a ring whose representative is no member";
+        if (report.Number == 0) why = "the report number is 0, but numbers start at 1";
+        else if (report.Ring is not { Representative: > 0 and <= ushort.MaxValue }) why = "the report has no valid ring id";
+        else if (report.Heuristics is < Heuristics.None or > Heuristics.Failed) why = $"unknown heuristics result {(int)report.Heuristics}";
+        else if (report.Members.Count is 0 or > NodeTable.Max) why = $"the member count {report.Members.Count} is not between 1 and {NodeTable.Max}";
+        else if (!TryMembers(report, members)) why = "the members are not valid node ids in ascending order, or their votes exceed the cluster's total";
+        else if (!members.Exists(member => member.Node == from.Node && member.Boot == from.Boot)) why = $"the view does not contain the reporting node {from.Node}";
+        else if (!members.Exists(member => member.Node.Value == report.Ring.Representative)) why = "the ring's representative is not a member";
         if (why.Length > 0) return null;
         return new NodeReport(from.Node, from.Boot, Ring(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
             (HeuristicsResult)report.Heuristics, default)
         { Era = report.Era, Terms = report.Terms };
     }
 
-    /// <summary>The ring of a message; <see cref="RingId.None"/> where none is.</summary>
+    /// <summary>Converts a protobuf ring id. Returns <see cref="RingId.None"/> for null.</summary>
     public static RingId Ring(WitnessRing? ring) =>
         ring is null ? RingId.None : new RingId(new NodeId((ushort)ring.Representative), ring.Sequence, ring.Incarnation);
 
-    /// <summary>A ring for a message.</summary>
+    /// <summary>Converts a ring id to its protobuf form.</summary>
     public static WitnessRing Ring(RingId ring) => new() { Representative = ring.Representative.Value, Sequence = ring.Sequence, Incarnation = ring.Incarnation };
 
-    /// <summary>An answer for the wire.</summary>
+    /// <summary>Converts a response to its protobuf form.</summary>
     public static V1.WitnessAnswer Write(SessionAnswer answer)
     {
         var written = WriteKnown(answer);
@@ -118,10 +118,10 @@ internal static class WitnessCodec
         Remembers = true,
     };
 
-    /// <summary>As the configuration of a witness calls it.</summary>
+    /// <summary>Returns the algorithm's name as it is written in the configuration.</summary>
     public static string Word(WitnessAlgorithm algorithm) => algorithm is WitnessAlgorithm.LastManStanding ? "lms" : "ffsplit";
 
-    /// <summary>The algorithm of a method that is known.</summary>
+    /// <summary>Converts a validated protobuf method to its algorithm.</summary>
     public static WitnessAlgorithm Algorithm(WitnessMethod method) =>
         method is WitnessMethod.Lms ? WitnessAlgorithm.LastManStanding : WitnessAlgorithm.FiftyFiftySplit;
 

@@ -5,16 +5,16 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>Runs the heuristics commands: all at once, each a program with its arguments and a bare environment, never through a shell.</summary>
+/// <summary>Runs the heuristics commands in parallel. Each is executed directly, without a shell, in a minimal environment.</summary>
 internal static class HeuristicsRunner
 {
-    /// <summary>What a command's search path is, whatever the daemon's is.</summary>
+    /// <summary>The PATH for the commands, independent of the daemon's own.</summary>
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>Null when every command ended with exit code 0 in time; otherwise the first that did not, and how it ended.</summary>
-    /// <param name="options">The commands, and how long each may take.</param>
-    /// <param name="time">Measures that.</param>
-    /// <param name="cancellationToken">Ends the wait; the commands are killed.</param>
+    /// <summary>Returns null if every command exited with code 0 in time. Otherwise returns the first failed command and its outcome.</summary>
+    /// <param name="options">The commands and their timeout.</param>
+    /// <param name="time">The clock for the timeout.</param>
+    /// <param name="cancellationToken">Cancels the wait and kills the commands.</param>
     public static async Task<(string Command, string Outcome)?> RunAsync(HeuristicsOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
         var outcomes = await Task.WhenAll(options.Commands.Select(command => RunAsync(command, options.Timeout, time, cancellationToken)));
@@ -48,22 +48,22 @@ internal static class HeuristicsRunner
         if (begun is not { } process)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return $"was not started within {Units.Text(timeout)}: the disk that it is on does not answer";
+            return $"did not start within {Units.Text(timeout)}: the disk that holds it is not responding";
         }
 
         using var ended = process;
         process.StandardInput.Close();
         try
         {
-            // What it prints is nobody's; but a full pipe must not stop it.
+            // The output is discarded, but it must be drained so that a full pipe cannot block the command.
             await Task.WhenAll(DrainAsync(process.StandardOutput, limit.Token), DrainAsync(process.StandardError, limit.Token), process.WaitForExitAsync(limit.Token));
-            return process.ExitCode == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"ended with exit code {process.ExitCode}");
+            return process.ExitCode == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"exited with code {process.ExitCode}");
         }
         catch (OperationCanceledException)
         {
             BackgroundStart.Kill(process);
             cancellationToken.ThrowIfCancellationRequested();
-            return $"did not end within {Units.Text(timeout)} and was killed";
+            return $"timed out after {Units.Text(timeout)} and was killed";
         }
     }
 

@@ -14,29 +14,29 @@ using WitnessAnswer = Membership.Quorum.WitnessAnswer;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>The node's half of the session with its witness: connects, reports, renews, and tells quorum what may be believed.</summary>
+/// <summary>The node's side of a witness session. It connects, sends reports, renews the grant and passes the result to quorum.</summary>
 /// <remarks>
-/// One loop, apart from the ring thread. Each report passes through the ring thread first, so that a node whose ring thread hangs renews nothing.
-/// A lost witness changes nothing before the lease ends; then its votes no longer count.
+/// Runs as one loop outside the ring thread. Each report first makes a round trip through the ring thread, so a node whose ring thread hangs stops renewing.
+/// If the witness becomes unreachable, its votes count until the lease expires.
 /// </remarks>
 internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration self, WitnessFeed feed, RingHost ring, ILogger logger)
 {
-    /// <summary>How often leases and renewals are looked at; a lease is given up one pace early.</summary>
+    /// <summary>The interval for checking lease expiry and renewal. A lease is dropped one interval before it expires.</summary>
     public static readonly TimeSpan TickPace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Time between two attempts to reach the witness.</summary>
+    /// <summary>The delay between attempts to connect to the witness.</summary>
     private static readonly TimeSpan RetryPace = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Between two runs of the heuristics in one view; each new view starts one at once.</summary>
+    /// <summary>The interval between runs of the heuristics within one view. A new view starts a run immediately.</summary>
     private static readonly TimeSpan HeuristicsPace = TimeSpan.FromSeconds(10);
 
-    /// <summary>What waits for the loop; a full queue makes the session wait.</summary>
+    /// <summary>The capacity of the loop's queue. When it is full, the session waits.</summary>
     private const int InboxCapacity = 64;
 
-    /// <summary>Reports waiting for a slow line; the newest says all there is to say.</summary>
+    /// <summary>The number of reports queued on a slow link. Older ones are dropped, because the newest supersedes them.</summary>
     private const int ReportsMax = 4;
 
-    /// <summary>A clean goodbye that takes longer is left to the lease.</summary>
+    /// <summary>The timeout for releasing the grant on shutdown. After it, the grant is left to expire.</summary>
     private static readonly TimeSpan ReleaseMax = TimeSpan.FromMilliseconds(500);
 
     private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
@@ -55,7 +55,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private bool? _passed;
     private Snapshot _snapshot = new(false, null, "no session yet", default, false);
 
-    /// <summary>The witness as this node sees it now. Any thread.</summary>
+    /// <summary>Returns the witness's status as this node sees it. Callable from any thread.</summary>
     public WitnessState State()
     {
         var seen = Volatile.Read(ref _snapshot);
@@ -75,14 +75,14 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         };
     }
 
-    /// <summary>Goes over to other settings of the same witness. The votes are not given up in between: what was granted holds to the end of its lease. Any thread.</summary>
+    /// <summary>Switches to new settings for the same witness. A current grant stays valid until its lease expires. Callable from any thread.</summary>
     public void Change(WitnessSettings settings)
     {
         Volatile.Write(ref _wanted, settings);
         Look();
     }
 
-    /// <summary>Runs until cancelled, or until the ring thread has ended. The node then counts on the witness no longer.</summary>
+    /// <summary>Runs until cancelled or until the ring thread stops. The node then stops counting the witness's votes.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -98,7 +98,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
         catch (Exception over) when (over is RingStoppedException || (over is OperationCanceledException && cancellationToken.IsCancellationRequested))
         {
-            // The daemon stops, or another witness is asked.
+            // The daemon is shutting down, or switching to another witness.
         }
         finally
         {
@@ -109,16 +109,16 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
     }
 
-    // The loop looks after whatever it was given, so that a full inbox needs no more.
+    // The loop runs a step after every item, so the wake-up can be dropped if the inbox is full.
     private void Look() => _inbox.Writer.TryWrite(static () => { });
 
     private void OnAnswer(Session from, V1.WitnessAnswer answer)
     {
-        if (from != _session) return; // it was given up
+        if (from != _session) return; // the session was abandoned
         var wasConnected = _lease.IsConnected;
         if (_lease.OnAnswer(BootClock.Now, answer) is { } broken)
         {
-            OnEnded(from, $"the witness broke the protocol: {broken}");
+            OnEnded(from, $"protocol violation by the witness: {broken}");
             return;
         }
 
@@ -132,7 +132,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
 
     private void OnEnded(Session from, string why)
     {
-        if (from != _session) return; // it was given up
+        if (from != _session) return; // the session was abandoned
         GiveUp(from);
         _lease.End();
         var now = BootClock.Now;
@@ -161,13 +161,13 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         if (before.Hello.Digest == next.Hello.Digest && before.Witness.Tls == next.Witness.Tls) return;
         if (_session is { } session) GiveUp(session);
         _lease.Change(next.Hello, next.Votes);
-        (_why, _retryAt) = ("the configuration has changed; a new session begins", now);
+        (_why, _retryAt) = ("the configuration changed; starting a new session", now);
     }
 
     private void OnHeuristics(RingId of, HeuristicsOptions options, (string Command, string Outcome)? failure)
     {
         _heuristics = null;
-        if (of != _lease.Ring || !options.IsSame(_settings.Witness.Heuristics)) return; // the view, or the commands, have changed meanwhile; another run is due
+        if (of != _lease.Ring || !options.IsSame(_settings.Witness.Heuristics)) return; // the view or the commands changed during the run; another run is due
         _heuristicsDue = BootClock.Now + HeuristicsPace;
         var passes = failure is null;
         if (_passed != passes)
@@ -192,14 +192,14 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
 
         if (_lease.Expire(now + TickPace)) WitnessLog.LeaseEnded(logger, _settings.Witness.Address, _lease.Ring.ToString());
-        if (_session is { } silent && _lease.IsSilent(now)) OnEnded(silent, "no answer for a whole lease");
+        if (_session is { } silent && _lease.IsSilent(now)) OnEnded(silent, "no response for a full lease period");
         if (_lease.Ring != RingId.None)
         {
             if (_session is null && _ending.IsCompleted && now >= _retryAt) Begin(now);
             if (_heuristics is null && hasHeuristics && now >= _heuristicsDue)
             {
                 _heuristics = RunHeuristicsAsync(_lease.Ring, cancellationToken);
-                _heuristics.StopOnFailure("running the witness heuristics");   // their last result would be reported for ever
+                _heuristics.StopOnFailure("running the witness heuristics");   // otherwise their last result would be reported forever
             }
         }
 
@@ -210,7 +210,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
         if (_session is not { } session || _lease.NextReport(BootClock.Now) is not { } report) return;
-        await ring.QueryAsync(_ => true, cancellationToken); // a lease counts from before this: whoever hangs here gains nothing by it
+        await ring.QueryAsync(_ => true, cancellationToken); // the lease counts from before this call, so a stall here cannot extend it
         session.Requests.Writer.TryWrite(new WitnessRequest { Report = report });
     }
 
@@ -219,7 +219,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         var now = BootClock.Now;
         var reason = _lease.IsConnected ? _lease.Reason : _why;
         Volatile.Write(ref _snapshot, new Snapshot(_lease.IsConnected, _lease.Belief, reason, now + _lease.Rest(now), _lease is { IsConnected: true, IsOlder: true }));
-        if (_told != (_lease.Belief, _lease.Until))   // also after each renewal: the ring thread ends a grant by itself
+        if (_told != (_lease.Belief, _lease.Until))   // also after each renewal, because the ring thread expires the grant itself
         {
             _told = (_lease.Belief, _lease.Until);
             await ring.TellWitnessAsync(_told.Belief, _told.Until, cancellationToken);
@@ -228,7 +228,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         await PublishTermsAsync(cancellationToken);
     }
 
-    /// <summary>After the verdict that came with it, and again in each view, since quorum forgets it with the view.</summary>
+    /// <summary>Passes the witness's persisted configuration number to quorum, after the grant status that came with it. Repeated in each view, because quorum resets the number on a view change.</summary>
     private async Task PublishTermsAsync(CancellationToken cancellationToken)
     {
         var number = _lease.Terms;
@@ -237,7 +237,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         await ring.ActAsync(loop => loop.Node.OnWitnessTerms(loop.Now, number, loop), cancellationToken);
     }
 
-    /// <summary>Before the witness may give its votes to others. False: the ring thread hangs, and may count on them when it goes on.</summary>
+    /// <summary>Makes quorum stop counting the witness's votes, which must happen before they are released. Returns false if the ring thread is stalled and may still count them when it resumes.</summary>
     private async Task<bool> ForgetAsync()
     {
         try
@@ -260,7 +260,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         _lease.Begin(now);
         _session = new Session();
         _session.Task = RunAsync(_session, _settings);
-        _session.Task.LogOnFailure("the session with the witness");   // it is replaced when it has been silent for a lease
+        _session.Task.LogOnFailure("the session with the witness");   // a failed session is replaced after one lease without a response
     }
 
     private async Task RunAsync(Session session, WitnessSettings settings)
@@ -272,11 +272,11 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
         catch (OperationCanceledException)
         {
-            // Given up from this side, which knows why.
+            // This side abandoned the session and already knows the reason.
         }
     }
 
-    /// <summary>Carries requests and answers; returns why that is over.</summary>
+    /// <summary>Sends requests and receives responses until the session ends. Returns the reason that it ended.</summary>
     private async Task<string> TalkAsync(Session session, WitnessSettings settings)
     {
         var witness = settings.Witness;
@@ -311,11 +311,11 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
         catch (Exception over) when (over is RpcException or InvalidOperationException or OperationCanceledException)
         {
-            // The call is over; its reader has the reason.
+            // The call has ended. The response reader reports the reason.
         }
     }
 
-    /// <summary>A node that stops says so: the rest of its lease need not be waited for.</summary>
+    /// <summary>Ends the session, releasing the grant if requested, so that other partitions need not wait for the rest of the lease.</summary>
     private static async Task EndAsync(Session session, bool releases)
     {
         if (releases) session.Requests.Writer.TryWrite(new WitnessRequest { Release = new WitnessRelease() });
@@ -334,7 +334,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
         catch (OperationCanceledException)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 

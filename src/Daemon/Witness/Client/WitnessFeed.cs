@@ -3,20 +3,20 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>What a report is about: the regular view in force and what quorum says.</summary>
-/// <param name="View">Regular.</param>
-/// <param name="WasQuorate">The verdict in force when it was installed.</param>
-/// <param name="Quorum">The newest verdict; null before the first.</param>
+/// <summary>The input for a report to the witness: the current regular view and the quorum state.</summary>
+/// <param name="View">The current regular view.</param>
+/// <param name="WasQuorate">True if this node was quorate when the view was installed.</param>
+/// <param name="Quorum">The latest quorum state; null before the first.</param>
 internal sealed record Observation(View View, bool WasQuorate, QuorumState? Quorum)
 {
-    /// <summary>Newest one of the replicated tables; 0: they are not used.</summary>
+    /// <summary>The highest era of the replicated tables; 0 if they are not in use.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>Newest number of terms on the disk of this node, in force or pending.</summary>
+    /// <summary>The highest voting configuration number that this node has persisted, committed or pending.</summary>
     public ulong Terms { get; init; }
 }
 
-/// <summary>Keeps the newest view and verdict for the witness's client. Written on the ring thread, which it never holds up.</summary>
+/// <summary>Holds the latest view and quorum state for the witness client. Written on the ring thread, which it never blocks.</summary>
 internal sealed class WitnessFeed
 {
     private QuorumState? _quorum;
@@ -24,13 +24,13 @@ internal sealed class WitnessFeed
     private ulong _era;
     private ulong _terms;
 
-    /// <summary>The newest; null before the first regular view.</summary>
+    /// <summary>The latest observation; null before the first regular view.</summary>
     public Observation? Latest => Volatile.Read(ref _latest);
 
-    /// <summary>Told of each new view and of newer terms, on the ring thread; it must neither throw nor wait.</summary>
+    /// <summary>Called on the ring thread for each new view and each higher configuration number. Must not throw or block.</summary>
     public Action? Changed { get; set; }
 
-    /// <summary>Ring thread: a view was installed.</summary>
+    /// <summary>Records a newly installed view. Called on the ring thread.</summary>
     public void InstallView(View view)
     {
         if (view.Transitional) return;
@@ -38,7 +38,7 @@ internal sealed class WitnessFeed
         Changed?.Invoke();
     }
 
-    /// <summary>Ring thread: a replicated table goes on in this era. The highest of all counts.</summary>
+    /// <summary>Records that a replicated table has started an era, and keeps the highest. Called on the ring thread.</summary>
     public void EraBegan(ulong era)
     {
         if (era <= _era) return;
@@ -46,7 +46,7 @@ internal sealed class WitnessFeed
         if (_latest is { } latest) Volatile.Write(ref _latest, latest with { Era = era });
     }
 
-    /// <summary>Ring thread, or before it was started: this record of quorum is on the disk.</summary>
+    /// <summary>Records that a quorum record has been persisted. Called on the ring thread, or before that thread starts.</summary>
     public void QuorumPersisted(QuorumRecord record)
     {
         var terms = record.Pending.Aggregate(record.Terms.Counter, (newest, pending) => Math.Max(newest, pending.Counter));
@@ -54,10 +54,10 @@ internal sealed class WitnessFeed
         _terms = terms;
         if (_latest is not { } latest) return;
         Volatile.Write(ref _latest, latest with { Terms = terms });
-        Changed?.Invoke(); // a change may wait for the witness
+        Changed?.Invoke(); // a configuration change may be waiting for the witness
     }
 
-    /// <summary>Ring thread: the verdict changed.</summary>
+    /// <summary>Records a new quorum state. Called on the ring thread.</summary>
     public void QuorumChanged(QuorumState state)
     {
         _quorum = state;

@@ -7,23 +7,23 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>Runs the client of the witness that the configuration in force names: begins one when a witness comes, ends it when the witness goes or moves.</summary>
+/// <summary>Runs a client for the witness in the active configuration. Starts the client when a witness is added, and stops it when the witness is removed or its address changes.</summary>
 internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, WitnessFeed feed, RingHost ring, ILogger logger) : IAbility
 {
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }); // whoever looks finds the newest
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }); // signals are coalesced; the reader takes the latest settings
 
     private Wanted? _wanted;
     private WitnessClient? _client;
 
-    /// <summary>Another configuration is in force. Any thread.</summary>
+    /// <summary>Applies a new active configuration. Callable from any thread.</summary>
     public void Follow(ClusterConfiguration configuration)
     {
         Volatile.Write(ref _wanted, new Wanted(WitnessSetup.SettingsOf(configuration, self, boot), configuration.Quorum.Witness is { HasClient: true }));
         _changes.Writer.TryWrite(true);
     }
 
-    /// <summary>The witness as this node sees it now; null where the configuration names none. Any thread.</summary>
+    /// <summary>Returns the witness's status as this node sees it, or null if no witness is configured. Callable from any thread.</summary>
     public WitnessState? State()
     {
         if (Volatile.Read(ref _wanted) is not { Settings.Witness: { } witness } wanted) return null;
@@ -35,13 +35,13 @@ internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, Witne
             Votes = witness.Votes,
             Reason = wanted.HasCertificates
                 ? "no session yet"
-                : "this node's file does not name the certificates for it, so this node does not ask it; write ca_file, certificate_file and key_file below quorum.witness",
+                : "the configuration file of this node has no witness certificates, so this node does not connect; set ca_file, certificate_file and key_file under quorum.witness",
         };
     }
 
     IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
-    /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
+    /// <summary>Runs witness clients until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -54,11 +54,11 @@ internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, Witne
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
-    /// <summary>One client, as long as its witness is the one in force. False: it ended by itself, or was cancelled.</summary>
+    /// <summary>Runs one client for as long as its witness is the configured one. Returns false if the client stopped by itself or was cancelled.</summary>
     private async Task<bool> RunAsync(WitnessSettings settings, CancellationToken cancellationToken)
     {
         using var moves = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -6,14 +6,14 @@ using WitnessAnswer = Membership.Quorum.WitnessAnswer;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>What a node may believe of its witness, and when it must report. No I/O; time comes from outside, on a clock that also runs in suspension.</summary>
-/// <remarks>A grant is believed for the lease counted from the moment the report was handed over for sending, and for the ring of that report only.</remarks>
+/// <summary>Tracks how long a node may rely on the witness's grant, and when it must report. Performs no I/O. The caller supplies the time, from a clock that keeps running during suspend.</summary>
+/// <remarks>A grant is valid only for the ring in its report. Its lease counts from when that report was handed over for sending, which is before the witness received it.</remarks>
 internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
 {
-    /// <summary>Reports without an answer that are remembered; an answer to an older one is void.</summary>
+    /// <summary>The maximum number of unanswered reports to remember. A response to an older report is invalid.</summary>
     private const int UnansweredMax = 32;
 
-    /// <summary>A witness that does not say how long it holds the votes back adds 1 % to the lease, and the settling time.</summary>
+    /// <summary>An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the settling time.</summary>
     private const double OldHoldFactor = 1.01;
 
     private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _sent = [];
@@ -28,44 +28,44 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     private bool _hasSession;
     private ulong _number;
 
-    /// <summary>The ring in force; <see cref="RingId.None"/> before the first view.</summary>
+    /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
 
-    /// <summary>What quorum is to be told: a granted or refused answer for the ring in force, or null when nothing is known or the lease has ended.</summary>
+    /// <summary>The grant or refusal for the current ring, to be passed to quorum. Null if there is none or the lease has expired.</summary>
     public WitnessAnswer? Belief { get; private set; }
 
-    /// <summary>When a granted <see cref="Belief"/> ends, unless it is renewed.</summary>
+    /// <summary>The time at which a grant in <see cref="Belief"/> expires unless it is renewed.</summary>
     public Instant Until => _until;
 
-    /// <summary>The witness runs an older version, which does not say whether others had its votes while this node did not.</summary>
+    /// <summary>True if the witness runs an older version, which does not report whether a partition without this node has had its votes.</summary>
     public bool IsOlder { get; private set; }
 
-    /// <summary>The witness has answered in this session.</summary>
+    /// <summary>True if the witness has responded in the current session.</summary>
     public bool IsConnected { get; private set; }
 
-    /// <summary>Highest epoch ever heard.</summary>
+    /// <summary>The highest grant number received so far.</summary>
     public ulong Epoch { get; private set; }
 
-    /// <summary>Newest number of terms that the witness has on its disk, as it said in this session; 0: it has said none.</summary>
+    /// <summary>The highest voting configuration number that the witness has reported as persisted in this session; 0 if none.</summary>
     public ulong Terms { get; private set; }
 
-    /// <summary>The witness's newest sentence.</summary>
+    /// <summary>The explanation in the witness's latest response.</summary>
     public string Reason { get; private set; } = "";
 
-    /// <summary>The lease's rest; zero without a grant.</summary>
+    /// <summary>Returns the remaining lease time; zero without a grant.</summary>
     public TimeSpan Rest(Instant now) => Belief is { IsGranted: true } && _until > now ? _until - now : TimeSpan.Zero;
 
-    /// <summary>True when the witness was silent for a lease in this session: it is to be tried anew.</summary>
+    /// <summary>Returns true if the witness has not responded for a full lease in this session, so the client should reconnect.</summary>
     public bool IsSilent(Instant now) => _hasSession && now - _lastHeard >= _hello.Lease;
 
-    /// <summary>A session was begun; the first report follows at once.</summary>
+    /// <summary>Starts a session. The first report is due immediately.</summary>
     public void Begin(Instant now)
     {
         _sent.Clear();
-        (_number, _lastHeard, _hasSession, _isReportDue, IsConnected, Terms) = (0, now, true, true, false, 0); // a witness that was started anew may have lost its disk
+        (_number, _lastHeard, _hasSession, _isReportDue, IsConnected, Terms) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
     }
 
-    /// <summary>The session is over. What was granted holds to the end of its lease.</summary>
+    /// <summary>Ends the session. A current grant stays valid until its lease expires.</summary>
     public void End()
     {
         _hasSession = false;
@@ -73,26 +73,26 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         _sent.Clear();
     }
 
-    /// <summary>Other settings count for what is asked from here on, in a new session. What was granted holds to the end of its lease.</summary>
+    /// <summary>Ends the session and uses new settings for the next one. A current grant stays valid until its lease expires.</summary>
     public void Change(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
     {
         End();
         (_hello, _configuredVotes) = (hello, configuredVotes);
     }
 
-    /// <summary>The view in force and the verdict about it; true when the view is a new one.</summary>
+    /// <summary>Records the current view and quorum state. Returns true if the view is new.</summary>
     public bool Observe(Observation observation)
     {
         var isNew = observation.View.Id.Ring != Ring;
         if (observation.Terms > (_observation?.Terms ?? 0)) _isReportDue = true;
         _observation = observation;
         if (!isNew) return false;
-        Belief = null; // answers are for one ring
+        Belief = null; // a response is valid for one ring only
         _isReportDue = true;
         return true;
     }
 
-    /// <summary>The result of the commands for the view in force, or that they run.</summary>
+    /// <summary>Records the heuristics result for the current view, or that the commands are still running.</summary>
     public void SetHeuristics(HeuristicsResult result)
     {
         if (_heuristics == result) return;
@@ -100,7 +100,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         _isReportDue = true;
     }
 
-    /// <summary>The report to send now, or null. Whoever calls hands it over at once: the lease counts from <paramref name="now"/>.</summary>
+    /// <summary>Returns the report that is due, or null. The caller must send it immediately, because the lease counts from <paramref name="now"/>.</summary>
     public WitnessReport? NextReport(Instant now)
     {
         if (!_hasSession || _observation is not { } seen) return null;
@@ -124,29 +124,29 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         return report;
     }
 
-    /// <summary>An answer of the witness; null, or why the session cannot go on.</summary>
+    /// <summary>Handles a response from the witness. Returns null, or a protocol violation that ends the session.</summary>
     public string? OnAnswer(Instant now, V1.WitnessAnswer answer)
     {
-        if (!_sent.TryGetValue(answer.Number, out var report) || WitnessCodec.Ring(answer.Ring) != report.Ring) return $"an answer to a report that was never sent ({answer.Number})";
-        if (answer.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"verdict {(int)answer.Verdict} is not known here";
-        foreach (var older in _sent.Keys.TakeWhile(number => number < answer.Number).ToArray()) _sent.Remove(older); // this one may be answered again
+        if (!_sent.TryGetValue(answer.Number, out var report) || WitnessCodec.Ring(answer.Ring) != report.Ring) return $"response to report {answer.Number}, which was never sent";
+        if (answer.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)answer.Verdict}";
+        foreach (var older in _sent.Keys.TakeWhile(number => number < answer.Number).ToArray()) _sent.Remove(older); // keep this report, because the witness may respond to it again
         IsConnected = true;
         _lastHeard = now;
         Terms = Math.Max(Terms, answer.Terms);
         IsOlder = !answer.Remembers;
-        if (report.Ring != Ring) return null; // the view has changed meanwhile
+        if (report.Ring != Ring) return null; // the view has changed since the report
         Reason = Text.Printable.Text(answer.Reason, 300);
         if (answer.Verdict is WitnessVerdict.Wait) return null;
         if (answer.Epoch > Epoch) Epoch = answer.Epoch;
         var isGranted = answer.Verdict is WitnessVerdict.Granted;
         var until = report.At + TimeSpan.FromMilliseconds(Math.Min(answer.LeaseMs, BelievedMax(answer).TotalMilliseconds));
-        if (isGranted && until <= now) return null; // it took longer than the lease
+        if (isGranted && until <= now) return null; // the grant expired before it arrived
         _until = isGranted ? until : now;
         Belief = new WitnessAnswer(Ring, isGranted, answer.Epoch, Reason) { Era = isGranted ? answer.Era : 0, Elsewhere = isGranted && answer.HasElsewhere ? answer.Elsewhere : null };
         return null;
     }
 
-    /// <summary>Ends a grant whose lease has ended by <paramref name="now"/>; true when one did.</summary>
+    /// <summary>Drops a grant whose lease has expired by <paramref name="now"/>. Returns true if it dropped one.</summary>
     public bool Expire(Instant now)
     {
         if (Belief is not { IsGranted: true } || now < _until) return false;
@@ -154,7 +154,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         return true;
     }
 
-    /// <summary>What was asked for, or less: at its end, and when the other members have noticed it, the witness must still hold the votes back, however unlike its clock runs.</summary>
+    /// <summary>Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.</summary>
     private TimeSpan BelievedMax(V1.WitnessAnswer answer)
     {
         var hold = answer.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)answer.HoldMs) : (_hello.Lease * OldHoldFactor) + _hello.Settle;

@@ -9,18 +9,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>What a client of the witness goes by.</summary>
-/// <param name="Cluster">Its name.</param>
-/// <param name="Witness">Where it is, and how this node proves who it is.</param>
-/// <param name="Hello">What the witness is told first.</param>
-/// <param name="Votes">Of each node, as configured.</param>
+/// <summary>The settings of a witness client.</summary>
+/// <param name="Cluster">The cluster's name.</param>
+/// <param name="Witness">The witness's address and this node's TLS credentials.</param>
+/// <param name="Hello">The first message of each session.</param>
+/// <param name="Votes">The configured votes of each node, keyed by node id.</param>
 internal sealed record WitnessSettings(string Cluster, WitnessConfiguration Witness, SessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
 
-/// <summary>From a node's configuration to what follows its witness.</summary>
+/// <summary>Builds the witness client's settings from a node's configuration.</summary>
 internal static class WitnessSetup
 {
-    /// <summary>Refuses a start with certificates that the witness would refuse.</summary>
-    /// <exception cref="StartException">78: they cannot be used, or are for another node.</exception>
+    /// <summary>Checks at startup that the witness would accept this node's certificate.</summary>
+    /// <exception cref="StartException">The certificate is unusable or belongs to another node (exit code 78).</exception>
     public static void Check(ClusterConfiguration configuration, NodeConfiguration self)
     {
         if (configuration.Quorum.Witness is not { } witness) return;
@@ -35,7 +35,7 @@ internal static class WitnessSetup
         }
     }
 
-    /// <summary>What runs the client of a node while the configuration in force names a witness; it begins with this one.</summary>
+    /// <summary>Creates the component that runs the witness client, starting with the given configuration.</summary>
     public static WitnessFollower Create(ClusterConfiguration configuration, NodeConfiguration self, BootId boot, WitnessFeed feed, RingHost host, ILogger logger)
     {
         var follower = new WitnessFollower(self, boot, feed, host, logger);
@@ -43,12 +43,12 @@ internal static class WitnessSetup
         return follower;
     }
 
-    /// <summary>What a configuration says of its witness; null without one.</summary>
+    /// <summary>Returns the witness settings of a configuration, or null if it has no witness.</summary>
     public static WitnessSettings? SettingsOf(ClusterConfiguration configuration, NodeConfiguration self, BootId boot) => configuration.Quorum.Witness is { } witness
         ? new WitnessSettings(configuration.Cluster, witness, HelloOf(configuration, witness, self, boot), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
         : null;
 
-    /// <summary>The lease of a configuration: its timeout, but at least twice the time for which a witness that was restarted is quiet: until every view has settled, by whatever clock.</summary>
+    /// <summary>Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling time plus the drift margin. The result is clamped to the protocol's limits.</summary>
     public static TimeSpan LeaseOf(TimeSpan timeout, TimeSpan settle)
     {
         var least = ClockMargin.Outlast(settle) * 2;

@@ -4,98 +4,98 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Witness.Rule;
 
-/// <summary>Who a session speaks for, and the settings that all nodes of a cluster share but while they are being changed.</summary>
+/// <summary>The first message of a session: the node's identity and the cluster's witness settings. All nodes send the same settings, except during a configuration change.</summary>
 internal sealed record SessionHello(
     NodeId Node, ulong Boot, string Digest, WitnessAlgorithm Algorithm, ulong Votes, WitnessTieBreaker TieBreaker, TimeSpan Lease, TimeSpan Settle)
 {
-    /// <summary>A silent node is usually noticed after this time. Older daemons do not say it: for them its share of the settling time in every timing profile.</summary>
+    /// <summary>The typical time to detect a silent node. Older daemons do not send it; the default is its share of the settling time in every timing profile.</summary>
     public TimeSpan LinkDown { get; init; } = Settle * 3 / 11;
 
-    /// <summary>Its reports say on which terms it stands. Older daemons do not.</summary>
+    /// <summary>True if the node's reports include its voting configuration number. Those of older daemons do not.</summary>
     public bool SaysTerms { get; init; }
 }
 
-/// <summary>What the witness says to one session.</summary>
+/// <summary>The witness's decision for one session.</summary>
 internal enum Verdict
 {
-    /// <summary>The votes count, for one lease from when the report was sent.</summary>
+    /// <summary>The witness's votes count, for one lease from when the report was sent.</summary>
     Granted,
 
-    /// <summary>They do not, from now on.</summary>
+    /// <summary>The witness's votes do not count, effective immediately.</summary>
     Refused,
 
-    /// <summary>Not decided; what was granted for this ring holds to the end of its lease.</summary>
+    /// <summary>The witness has not decided yet. An earlier grant for this ring stays valid until its lease expires.</summary>
     Wait,
 }
 
-/// <summary>An answer for one session.</summary>
+/// <summary>The witness's response to one session's latest report.</summary>
 internal sealed record SessionAnswer(ulong Session, ulong Number, RingId Ring, Verdict Verdict, ulong Epoch, TimeSpan Lease, TimeSpan Hold, string Reason)
 {
-    /// <summary>Of a granted answer: the least era in which the tables of that side may go on.</summary>
+    /// <summary>For a grant, the lowest era that the partition's replicated tables may use.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>Newest number of terms on the disk of the witness; 0: none.</summary>
+    /// <summary>The highest voting configuration number that the witness has persisted; 0 if none.</summary>
     public ulong Terms { get; init; }
 
-    /// <summary>Newest grant to a ring without that node; null: not known.</summary>
+    /// <summary>The number of the latest grant to a ring without this node; null if unknown.</summary>
     public ulong? Elsewhere { get; init; }
 }
 
-/// <summary>What must be on disk before the answers go out.</summary>
-/// <param name="Epoch">Number of the newest decision.</param>
-/// <param name="Ring">Whom it was for.</param>
-/// <param name="Members">Its members; empty where the past is unknown and nobody has got the votes since.</param>
-/// <param name="Hold">How long answers given for it may be believed after a restart of the witness.</param>
+/// <summary>The state that the witness must persist before it sends its responses.</summary>
+/// <param name="Epoch">The number of the latest grant.</param>
+/// <param name="Ring">The ring that received the grant.</param>
+/// <param name="Members">That ring's members; empty if the history is unknown and no grant has been made since.</param>
+/// <param name="Hold">How long nodes may still rely on responses for this grant after the witness restarts.</param>
 internal sealed record GrantRecord(ulong Epoch, RingId Ring, IReadOnlyList<ViewMember> Members, TimeSpan Hold)
 {
-    /// <summary>The least era in which the tables of that ring may go on.</summary>
+    /// <summary>The lowest era that the granted ring's replicated tables may use.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>Newest number of terms that a node ever said; 0: none.</summary>
+    /// <summary>The highest voting configuration number that any node has reported; 0 if none.</summary>
     public ulong Terms { get; init; }
 
-    /// <summary>Members of a view noticed within this time that one of them was gone; zero: an older witness did not write it.</summary>
+    /// <summary>The settling time, within which the members of a view detect a failed member; zero in records of an older witness.</summary>
     public TimeSpan Settle { get; init; }
 
-    /// <summary>For each node of which that is known: the newest grant to a ring without it.</summary>
+    /// <summary>For each known node, the number of the latest grant to a ring without that node.</summary>
     public IReadOnlyDictionary<NodeId, ulong> Elsewhere { get; init; } = new Dictionary<NodeId, ulong>();
 }
 
-/// <summary>The witness's side of one cluster: sessions, reports, leases. Decides by <see cref="WitnessRule"/>; no I/O, single-threaded.</summary>
+/// <summary>The witness's state for one cluster: sessions, reports and leases. Decides with <see cref="WitnessRule"/>. Single-threaded; performs no I/O.</summary>
 internal sealed class WitnessCluster
 {
-    /// <summary>Nodes of one cluster with a session.</summary>
+    /// <summary>The maximum number of sessions for one cluster.</summary>
     public const int SessionsMax = 256;
 
-    /// <summary>A node that claims to have heard of a later grant does not know what it says.</summary>
+    /// <summary>The highest grant number accepted from a node. A higher one is implausible and is ignored.</summary>
     private const ulong EpochMax = 1UL << 62;
 
-    /// <summary>Eras that a side may have begun before the witness hears of them: one for each time it regains quorum in a view.</summary>
+    /// <summary>The number of eras to skip with each grant. A partition starts an era each time it regains quorum within a view, and may not have reported those yet.</summary>
     private const ulong UnheardEras = 16;
 
-    /// <summary>No cluster comes so far.</summary>
+    /// <summary>The highest era accepted from a node. No real cluster reaches it.</summary>
     private const ulong EraMax = 1UL << 31;
 
-    /// <summary>No cluster comes so far: 2^31 grants, and the changes under the last of them.</summary>
+    /// <summary>The highest configuration number accepted from a node: 2^31 grants, shifted past the per-grant change counter. No real cluster reaches it.</summary>
     private const ulong TermsMax = 1UL << (31 + QuorumTerms.NumberBitsOfGrant);
 
     private readonly SortedDictionary<NodeId, Session> _sessions = [];
     private readonly List<OutstandingAnswer> _outstanding = [];
-    private readonly SortedDictionary<NodeId, ulong> _elsewhere = [];   // newest grant to a ring without it
-    private readonly HashSet<RingId> _knowing = [];   // rings of which a member said the newest terms
+    private readonly SortedDictionary<NodeId, ulong> _elsewhere = [];   // for each node, the latest grant to a ring without it
+    private readonly HashSet<RingId> _knowing = [];   // rings in which a member has reported the highest configuration number
     private readonly Instant _started;
-    private GrantRecord? _record;   // what is durable before the next answer
+    private GrantRecord? _record;   // persisted before the next response is sent
     private Grant? _holder;
     private ulong _epoch;
-    private ulong _era;   // newest that a node said, or that was given with a grant
-    private ulong _terms;   // newest that a node said
+    private ulong _era;   // the highest era reported by a node or issued with a grant
+    private ulong _terms;   // the highest configuration number reported by a node
     private bool _mustQuiet = true;
     private (TimeSpan Hold, TimeSpan Settle) _quiet;
-    private (TimeSpan Settle, Instant Until) _earlier;   // of sessions that are over
+    private (TimeSpan Settle, Instant Until) _earlier;   // the longest settling time of ended sessions, and how long it still applies
     private Instant _recheck = Instant.Never;
 
-    /// <param name="started">When this process began to answer.</param>
-    /// <param name="record">What an earlier start made durable; null: nothing is known.</param>
+    /// <param name="started">The time at which this witness process started.</param>
+    /// <param name="record">The record persisted by an earlier run; null if there is none.</param>
     public WitnessCluster(Instant started, GrantRecord? record)
     {
         _started = started;
@@ -107,10 +107,10 @@ internal sealed class WitnessCluster
         _holder = new Grant(record.Ring, record.Members, record.Epoch, record.Era);
     }
 
-    /// <summary>Highest epoch of a decision.</summary>
+    /// <summary>The highest grant number so far.</summary>
     public ulong Epoch => _epoch;
 
-    /// <summary>When <see cref="Evaluate"/> is next due without a new input.</summary>
+    /// <summary>The time at which <see cref="Evaluate"/> must next be called if no input arrives.</summary>
     public Instant NextDeadline
     {
         get
@@ -126,31 +126,31 @@ internal sealed class WitnessCluster
         }
     }
 
-    /// <summary>A node begins a session; null, or why it is refused. An older session of the same node ends by it.</summary>
+    /// <summary>Starts a session for a node, replacing any earlier session of that node. Returns null, or the reason for rejecting it.</summary>
     public string? Connect(Instant now, ulong session, SessionHello hello)
     {
         foreach (var (node, other) in _sessions)
         {
             if (node == hello.Node || other.Hello.Digest == hello.Digest || (hello.SaysTerms && other.Hello.SaysTerms)) continue;
-            return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); make the files equal and restart the node that is wrong";
+            return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); make the files identical and restart the node that had the wrong one";
         }
 
-        if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node)) return $"{SessionsMax} nodes of this cluster have a session; that is the limit";
+        if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node)) return $"this cluster has reached the limit of {SessionsMax} sessions";
         BeQuiet(hello);
         if (_sessions.TryGetValue(hello.Node, out var older)) End(older);
         _sessions[hello.Node] = new Session(session, hello, now);
         return null;
     }
 
-    /// <summary>A report; null, or why the session cannot go on.</summary>
+    /// <summary>Records a node's report. Returns null, or a protocol violation that ends the session.</summary>
     public string? Report(Instant now, ulong session, ulong number, NodeReport report, ulong grantEpoch)
     {
-        if (Find(session) is not { } from) return null; // replaced by a newer one; it ends by itself
-        if (number <= from.Number) return $"report {number} after {from.Number}";
+        if (Find(session) is not { } from) return null; // a newer session replaced this one, which is ended elsewhere
+        if (number <= from.Number) return $"report {number} arrived out of order, after report {from.Number}";
         foreach (var other in _sessions.Values)
         {
             if (other.Report is { } known && known.Ring == report.Ring && !known.Members.Select(m => m.Identity).SequenceEqual(report.Members.Select(m => m.Identity)))
-                return $"its view {report.Ring} has other members than that of node {other.Hello.Node}";
+                return $"the members of its view {report.Ring} differ from those reported by node {other.Hello.Node}";
         }
 
         Left(now, from.Hello.Node, report);
@@ -160,11 +160,11 @@ internal sealed class WitnessCluster
         from.Report = report with { Since = from.Report is { } before && before.Ring == report.Ring ? before.Since : now };
         if (report.Era > _era && report.Era <= EraMax) _era = report.Era;
         Learn(report);
-        if (grantEpoch > _epoch && grantEpoch <= EpochMax) _epoch = grantEpoch; // a witness whose disk was lost goes on above what it once said
+        if (grantEpoch > _epoch && grantEpoch <= EpochMax) _epoch = grantEpoch; // a witness that lost its disk continues above its earlier grant numbers
         return null;
     }
 
-    /// <summary>The node believes nothing any more.</summary>
+    /// <summary>Handles a node's release. The node no longer relies on any grant.</summary>
     public void Release(Instant now, ulong session)
     {
         if (Find(session) is not { } from) return;
@@ -173,16 +173,16 @@ internal sealed class WitnessCluster
         from.Report = null;
     }
 
-    /// <summary>A session ended; what its node was granted holds to the end of its lease.</summary>
+    /// <summary>Ends a session. Its node's grant stays valid until the lease expires.</summary>
     public void Disconnect(ulong session)
     {
         if (Find(session) is { } from) End(from);
     }
 
-    /// <summary>True while the session is the newest of its node.</summary>
+    /// <summary>Returns true if the session is still the current one of its node.</summary>
     public bool IsCurrent(ulong session) => Find(session) is not null;
 
-    /// <summary>Decides and answers. <paramref name="record"/>: must be durable before the answers are sent; null when nothing changed.</summary>
+    /// <summary>Decides which ring gets the votes and returns the responses. <paramref name="record"/> must be persisted before they are sent; it is null if nothing changed.</summary>
     public IReadOnlyList<SessionAnswer> Evaluate(Instant now, out GrantRecord? record)
     {
         record = null;
@@ -190,8 +190,8 @@ internal sealed class WitnessCluster
         _outstanding.RemoveAll(answer => answer.Until <= now);
         _recheck = Instant.Never;
         if (_sessions.Count == 0) return [];
-        var newest = _sessions.Values.MaxBy(session => (session.Report?.Terms ?? 0, session.Id))!.Hello; // there is one; all are alike, but for a cluster that is being changed
-        NodeReport[] reports = [.. _sessions.Values.Where(session => session.Report is not null).Select(session => session.Report!)]; // not null, as just asked
+        var newest = _sessions.Values.MaxBy(session => (session.Report?.Terms ?? 0, session.Id))!.Hello; // at least one session exists; their settings differ only during a configuration change
+        NodeReport[] reports = [.. _sessions.Values.Where(session => session.Report is not null).Select(session => session.Report!)]; // null reports were just filtered out
         _knowing.RemoveWhere(ring => !reports.Any(report => report.Ring == ring));
         var decision = WitnessRule.Decide(
             new WitnessPicture
@@ -219,29 +219,29 @@ internal sealed class WitnessCluster
         return Answers(decision, settle);
     }
 
-    /// <summary>From the receipt of a report on: nobody believes an answer to it any longer. The lease, and the time in which the other members notice that whoever got it is gone.</summary>
+    /// <summary>Returns how long after receiving a report the witness must withhold its votes from other partitions. This is the lease plus the time for the other members to detect that the grant holder has failed, plus the drift margin.</summary>
     public static TimeSpan HoldOf(SessionHello hello) => ClockMargin.Outlast(hello.Lease + hello.Settle);
 
-    /// <summary>Of the first grant nobody hears that none was without him: this witness may have lost its disk, and with it all that it gave before.</summary>
+    /// <summary>Grants the votes to a ring. With the first grant, nodes are not told that no earlier grant excluded them, because the witness may have lost its disk and its earlier grants with it.</summary>
     private void Give(RingId ring, IReadOnlyList<WeightedMember> members)
     {
         var before = _holder;
         if (before is not null) NoteMembers(before.Members, before.Epoch);
-        _epoch = Math.Max(_epoch, _terms >> QuorumTerms.NumberBitsOfGrant) + 1; // terms that an earlier witness's votes made possible are numbered by its grants
+        _epoch = Math.Max(_epoch, _terms >> QuorumTerms.NumberBitsOfGrant) + 1; // configuration numbers embed the grant numbers of an earlier witness; continue above them
         _era = Math.Max(_era, Math.Min(ring.Sequence, EraMax)) + UnheardEras;
         _holder = new Grant(ring, [.. members.Select(member => member.Identity)], _epoch, _era);
         foreach (var node in _elsewhere.Keys.Where(node => _holder.Members.All(member => member.Node != node)).ToArray()) _elsewhere[node] = _epoch;
         if (before is not null) NoteMembers(_holder.Members, _epoch);
     }
 
-    /// <summary>Of who was in no such ring before nothing is known, so that any earlier grant may have been without him; he hears of this one. Beyond as many as a cluster has those are forgotten who are not in it.</summary>
+    /// <summary>Starts tracking the members of a grant. For a node not tracked before, any earlier grant may have excluded it, so the previous grant number is assumed. Above the maximum cluster size, non-members are evicted.</summary>
     private void NoteMembers(IReadOnlyList<ViewMember> members, ulong epoch)
     {
         foreach (var member in members) _elsewhere.TryAdd(member.Node, epoch - 1);
         foreach (var node in _elsewhere.Keys.Where(node => members.All(member => member.Node != node)).Take(_elsewhere.Count - NodeTable.Max).ToArray()) _elsewhere.Remove(node);
     }
 
-    /// <summary>What an answer would say or rest on and is not on the disk yet; null: nothing.</summary>
+    /// <summary>Returns the record to persist if the responses depend on state that is not yet on disk; otherwise null.</summary>
     private GrantRecord? ToWrite(TimeSpan settle)
     {
         if (_holder is null && _terms == 0) return null;
@@ -249,7 +249,7 @@ internal sealed class WitnessCluster
         if (_record is { } known && known.Ring == (_holder?.Ring ?? RingId.None))
         {
             if (known.Terms == _terms && known.Hold >= hold && known.Settle >= settle) return null;
-            (hold, settle) = (Longer(known.Hold, hold), Longer(known.Settle, settle)); // answers that were given before may still be believed
+            (hold, settle) = (Longer(known.Hold, hold), Longer(known.Settle, settle)); // nodes may still rely on earlier responses
         }
 
         return new GrantRecord(_holder?.Epoch ?? _epoch, _holder?.Ring ?? RingId.None, _holder?.Members ?? [], hold) { Era = _holder?.Era ?? _era, Terms = _terms, Settle = settle, Elsewhere = new SortedDictionary<NodeId, ulong>(_elsewhere) };
@@ -275,7 +275,7 @@ internal sealed class WitnessCluster
                 Era = verdict is Verdict.Granted ? _holder!.Era : 0,
                 Terms = _terms,
                 Elsewhere = _elsewhere.TryGetValue(node, out var elsewhere) ? elsewhere : null,
-            }); // granted: there is a holder
+            }); // a grant implies that _holder is set
         }
 
         return answers;
@@ -283,14 +283,14 @@ internal sealed class WitnessCluster
 
     private string WhyRefused(WitnessDecision decision, Session session, NodeReport report)
     {
-        if (_terms == 0 || _knowing.Contains(report.Ring)) return decision.Ring is null ? decision.Why : $"the votes are with {decision.Why}";
+        if (_terms == 0 || _knowing.Contains(report.Ring)) return decision.Ring is null ? decision.Why : $"the votes were granted to {decision.Why}";
         var names = WitnessRule.Names(report.Members.Select(member => member.Node));
         return session.Hello.SaysTerms
-            ? $"this side ({names}) stands on an older configuration; it gets the votes when it has met a node that knows the newer one (number {_terms}), or after `mbr quorum set-expected`"
-            : $"this side ({names}) runs an older version, which does not say on which configuration it stands; it gets the votes when it has met a node that knows the newest one (number {_terms}), or runs a newer version";
+            ? $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that has the newer configuration (number {_terms}), or after `mbr quorum set-expected`"
+            : $"this partition ({names}) runs an older version that does not report its configuration number; it gets the votes after it has been in contact with a node that has the latest configuration (number {_terms}), or after an upgrade";
     }
 
-    /// <summary>Where a node asks for a shorter lease than before, what it has got lasts for the longer one.</summary>
+    /// <summary>Records a grant that a node may rely on until the given time. If the node now requests a shorter lease, the later expiry still applies.</summary>
     private void Believe(NodeId node, NodeReport report, Instant until)
     {
         foreach (var before in _outstanding)
@@ -302,7 +302,7 @@ internal sealed class WitnessCluster
         _outstanding.Add(new OutstandingAnswer(node, report.Ring, [.. report.Members.Select(member => member.Identity)], until));
     }
 
-    /// <summary>Terms that a node says are known to its ring from then on, also when the node itself cannot be heard any more: its mates have them from it.</summary>
+    /// <summary>Records the configuration number in a report. The whole ring then counts as knowing it, even if the reporting node goes silent, because the other members learned it from that node.</summary>
     private void Learn(NodeReport report)
     {
         if (report.Terms > _terms && report.Terms <= TermsMax)
@@ -314,7 +314,7 @@ internal sealed class WitnessCluster
         if (report.Terms >= _terms) _knowing.Add(report.Ring);
     }
 
-    /// <summary>A node is in another ring now, or in none: what it was granted before is void here at once, and at its mates as soon as they notice.</summary>
+    /// <summary>Shortens a node's outstanding grants after it has moved to another ring or released them. The node itself has stopped relying on them, and the other members stop within the settling time.</summary>
     private void Left(Instant now, NodeId node, NodeReport? report)
     {
         if (!_sessions.TryGetValue(node, out var session)) return;
@@ -327,12 +327,12 @@ internal sealed class WitnessCluster
         }
     }
 
-    /// <summary>After a start of the witness: what an earlier one granted last (record) or ever (no record) may still be believed, by whoever asked for the longest times.</summary>
+    /// <summary>Enforces the quiet period after a witness start. Nodes may still rely on the recorded grant, or on any grant if there is no record. The period follows the longest times that any node has requested.</summary>
     private void BeQuiet(SessionHello hello)
     {
         if (!_mustQuiet) return;
         var settle = Longer(_quiet.Settle, hello.Settle);
-        _quiet = (Longer(_quiet.Hold, HoldOf(hello with { Settle = settle })), settle); // the settings were others; or an older witness wrote it, whose margin was too small
+        _quiet = (Longer(_quiet.Hold, HoldOf(hello with { Settle = settle })), settle); // the settings may have changed, or an older witness recorded too small a margin
         _outstanding.RemoveAll(answer => answer.Node == default);
         if (_holder is { } holder) _outstanding.Add(new OutstandingAnswer(default, holder.Ring, holder.Members, _started + _quiet.Hold));
         _outstanding.Add(new OutstandingAnswer(default, RingId.None, [], _started + (_holder is null ? _quiet.Hold : ClockMargin.Outlast(settle))));
@@ -344,7 +344,7 @@ internal sealed class WitnessCluster
         foreach (var session in silent) End(session);
     }
 
-    /// <summary>Its node, and the mates of that, may go by its settling time for as long as they believe what it was told.</summary>
+    /// <summary>Removes a session but remembers its settling time. Its node and that node's ring may use that time for as long as they rely on its grant.</summary>
     private void End(Session session)
     {
         _sessions.Remove(session.Hello.Node);
@@ -352,7 +352,7 @@ internal sealed class WitnessCluster
         _earlier = (Longer(_earlier.Settle, session.Hello.Settle), until > _earlier.Until ? until : _earlier.Until);
     }
 
-    /// <summary>The longest time in which members of a view notice that one of them is gone, by the settings of any node.</summary>
+    /// <summary>Returns the longest settling time of any current or recently ended session. Within that time, the members of a view detect a failed member.</summary>
     private TimeSpan SettleOf(Instant now)
     {
         if (_earlier.Until <= now) _earlier = default;

@@ -5,16 +5,16 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Witness.Rule;
 
-/// <summary>Who gets the witness's votes: one pure function over the reports of all nodes of a cluster.</summary>
+/// <summary>Decides which partition gets the witness's votes. This is a pure function of the reports of all nodes of a cluster.</summary>
 /// <remarks>
-/// Three steps. Which rings are alive: one that a member has left, or whose member was started anew, is not. Which of them is best, by the algorithm;
-/// one that stands on older terms than the witness has heard of is not asked, since by the newer ones others may go on without the witness.
-/// Whether it may have the votes already: every answer given for a ring that shares no living member with it must have ended, so that two sides
-/// without a common member never have the votes at the same time. All members of a ring get the same answer.
+/// First, find the live rings. A ring is dead if a member has moved to a later ring or restarted.
+/// Second, choose the best live ring by the configured algorithm. A ring with an outdated voting configuration is not eligible, because under the newer one another partition may be quorate without the witness.
+/// Third, wait until every grant to a ring that shares no member incarnation with the chosen one has expired. Two disjoint partitions therefore never hold the votes at the same time.
+/// All members of a ring get the same decision.
 /// </remarks>
 internal static class WitnessRule
 {
-    /// <summary>Decides as of <paramref name="now"/>.</summary>
+    /// <summary>Decides which ring has the witness's votes at <paramref name="now"/>.</summary>
     public static WitnessDecision Decide(WitnessPicture picture, Instant now)
     {
         var live = Parts(picture);
@@ -22,14 +22,14 @@ internal static class WitnessRule
         if (Unheard(picture, live, best, now) is { } unheard) return unheard;
         if (best is null)
         {
-            var why = live.Count == 0 ? "no node has reported a view" : "no part has half of the votes";
+            var why = live.Count == 0 ? "no node has reported a view" : "no partition has half of the votes";
             return new WitnessDecision(null, null, false, Instant.Never, why);
         }
 
         return Blocked(picture, best, now) ?? new WitnessDecision(best.Ring, null, false, Instant.Never, $"{best.Name}: {WhyBest(picture, live, best)}");
     }
 
-    /// <summary>A ring is alive while none of its members with a session has a later ring or a later boot.</summary>
+    /// <summary>Returns true if the ring is dead, because one of its members has reported a later ring or a different incarnation.</summary>
     public static bool IsLeft(IReadOnlyList<NodeReport> reports, RingId ring, IReadOnlyList<ViewMember> members)
     {
         foreach (var report in reports)
@@ -56,12 +56,12 @@ internal static class WitnessRule
         return parts;
     }
 
-    /// <summary>Reports that could turn the choice are still under way: of nodes whose ring is dead and that will soon be in another one, and of heuristics that run.</summary>
-    /// <remarks>Waiting makes the choice fair; what makes it safe is <see cref="Blocked"/>.</remarks>
+    /// <summary>Returns a decision to wait if missing reports could change the choice; otherwise null. Reports are expected from nodes whose ring is dead and from nodes whose heuristics are still running.</summary>
+    /// <remarks>This wait only makes the choice fair. Safety comes from <see cref="Blocked"/>.</remarks>
     private static WitnessDecision? Unheard(WitnessPicture picture, List<Part> live, Part? best, Instant now)
     {
         if (live.Count == 0) return null;
-        if (live.Any(part => part.Ring == picture.Holder?.Ring) && best?.Ring == picture.Holder?.Ring) return null; // it goes on as it is; nobody gains by waiting
+        if (live.Any(part => part.Ring == picture.Holder?.Ring) && best?.Ring == picture.Holder?.Ring) return null; // the current holder stays the best ring, so waiting gains nothing
         if (best is { HasMajority: true } && picture.Algorithm is WitnessAlgorithm.FiftyFiftySplit) return null;
         var since = live.Max(part => part.Since);
         var heard = picture.Reports.Where(report => IsHeard(live, report)).ToArray();
@@ -72,28 +72,28 @@ internal static class WitnessRule
         {
             if (now >= deadline || !reports.Any(isMissing) || (best is not null && IsCertain(picture, live, best, reports))) return null;
             var whom = Names(reports.Where(isMissing).Select(report => report.Node));
-            return new WitnessDecision(null, best?.Ring, true, deadline, $"waiting at most {Seconds(deadline - now)} for {whom} to report after a change of views");
+            return new WitnessDecision(null, best?.Ring, true, deadline, $"waiting up to {Seconds(deadline - now)} for {whom} to report after a membership change");
         }
     }
 
-    /// <summary>The node's newest word is about a ring that is alive.</summary>
+    /// <summary>Returns true if the node's latest report is for a live ring.</summary>
     private static bool IsHeard(List<Part> live, NodeReport report) => live.Exists(part => part.Ring == report.Ring);
 
-    /// <summary>No other part could be preferred to the best one, not even if all others turned out to be together, each with the best that it can still say.</summary>
+    /// <summary>Returns true if the best partition would win even if all other nodes formed one partition and sent the most favourable reports possible.</summary>
     private static bool IsCertain(WitnessPicture picture, List<Part> live, Part best, IReadOnlyList<NodeReport> reports)
     {
-        if (reports.Any(report => best.Has(report.Node) && report.Ring != best.Ring)) return false; // on its way into the best part; a decision would refuse its old one
+        if (reports.Any(report => best.Has(report.Node) && report.Ring != best.Ring)) return false; // this node is joining the best partition; deciding now would refuse its old ring
         NodeReport[] others = [.. reports.Where(report => !best.Has(report.Node))];
         if (others.Length == 0) return true;
         if (reports.Any(report => report.Ring == best.Ring && report.Heuristics is HeuristicsResult.Running)) return false;
         WeightedMember[] members = [.. others.SelectMany(report => report.Members).Where(member => !best.Has(member.Node)).DistinctBy(member => member.Node).OrderBy(member => member.Node)];
         var ring = new RingId(members[0].Node, ulong.MaxValue, 0);
         var rival = new Part(picture, [.. others.Select(report => AtBest(report, best, IsHeard(live, report)) with { Ring = ring, Members = members })]);
-        var areAllKnown = best.Votes + rival.Votes >= reports.Max(report => report.TotalVotes); // whoever else there is could have joined them
+        var areAllKnown = best.Votes + rival.Votes >= reports.Max(report => report.TotalVotes); // any unknown node could have joined the rival
         return areAllKnown && Compare(picture, best, rival, out _) > 0;
     }
 
-    /// <summary>What a node could say for its part. Whoever was in a view with a member of the best part has its past; of anybody else who was not heard nothing is known.</summary>
+    /// <summary>Returns the most favourable report that a node could still send. A node that shared a view with a member of the best partition has the same history. For any other node that has not reported, the best possible history is assumed.</summary>
     private static NodeReport AtBest(NodeReport report, Part best, bool isHeard)
     {
         var atBest = report.Heuristics is HeuristicsResult.None ? report : report with { Heuristics = HeuristicsResult.Passed };
@@ -115,8 +115,8 @@ internal static class WitnessRule
         }
 
         if (until == now) return null;
-        var whose = holders.Count == 0 ? "answers of an earlier start of the witness" : $"the votes {Names(holders)} may still have";
-        return new WitnessDecision(null, best.Ring, false, until, $"{best.Name}: waiting {Seconds(until - now)} for the end of {whose}");
+        var whose = holders.Count == 0 ? "grants from before the witness restarted" : $"the grant that {Names(holders)} may still hold";
+        return new WitnessDecision(null, best.Ring, false, until, $"{best.Name}: waiting {Seconds(until - now)} for {whose} to expire");
     }
 
     private static Part? Best(WitnessPicture picture, List<Part> live)
@@ -134,23 +134,23 @@ internal static class WitnessRule
     private static bool MayAsk(WitnessPicture picture, Part part) =>
         picture.Knowing?.Contains(part.Ring) != false && (picture.Algorithm is not WitnessAlgorithm.FiftyFiftySplit || part.HasHalf);
 
-    /// <summary>Positive: <paramref name="one"/> is to be preferred. The criterion that told them apart is in <paramref name="why"/>.</summary>
+    /// <summary>Ranks two partitions. The result is positive if <paramref name="one"/> is preferred, and <paramref name="why"/> names the deciding criterion.</summary>
     private static int Compare(WitnessPicture picture, Part one, Part other, out string why)
     {
         var isSplit = picture.Algorithm is WitnessAlgorithm.FiftyFiftySplit;
         Span<(int Order, string Why)> criteria =
         [
             (isSplit ? one.HasMajority.CompareTo(other.HasMajority) : 0, "it has more than half of the votes"),
-            (one.Score.CompareTo(other.Score), "its heuristics are better"),
-            (one.Continues.CompareTo(other.Continues), "it goes on from the view that had the votes"),
+            (one.Score.CompareTo(other.Score), "it has a better heuristics score"),
+            (one.Continues.CompareTo(other.Continues), "it has a member of the view that last had the votes"),
             (one.PrimaryEpoch.CompareTo(other.PrimaryEpoch), "it took part in the latest primary view"),
             (one.WasQuorate.CompareTo(other.WasQuorate), "it was quorate until now"),
             (isSplit ? 0 : one.Votes.CompareTo(other.Votes), "it has more votes"),
             (isSplit ? 0 : one.Members.Count.CompareTo(other.Members.Count), "it has more nodes"),
-            (one.Clients.CompareTo(other.Clients), "more of its nodes reach the witness"),
-            (ByTieBreaker(picture.TieBreaker, one, other), $"the tie-breaker ({Word(picture.TieBreaker)}) is for it"),
-            (other.Members[0].Node.CompareTo(one.Members[0].Node), "it has the lowest node"),
-            (one.Ring.Sequence.CompareTo(other.Ring.Sequence), "its view is the newer one"),
+            (one.Clients.CompareTo(other.Clients), "more of its nodes can reach the witness"),
+            (ByTieBreaker(picture.TieBreaker, one, other), $"the tie-breaker ({Word(picture.TieBreaker)}) selects it"),
+            (other.Members[0].Node.CompareTo(one.Members[0].Node), "it has the lowest node id"),
+            (one.Ring.Sequence.CompareTo(other.Ring.Sequence), "its view is newer"),
             (one.Ring.Incarnation.CompareTo(other.Ring.Incarnation), "its view has the higher incarnation"),
         ];
         foreach (var (order, reason) in criteria)
@@ -179,7 +179,7 @@ internal static class WitnessRule
             if (second is null || Compare(picture, part, second, out _) > 0) second = part;
         }
 
-        if (second is null) return "no other part asks";
+        if (second is null) return "no other partition competes for the votes";
         _ = Compare(picture, best, second, out var why);
         return $"preferred to {second.Name} because {why}";
     }
@@ -187,7 +187,7 @@ internal static class WitnessRule
     private static string Word(WitnessTieBreaker tie) =>
         tie.Kind is TieBreakerKind.List ? Names(tie.Nodes) : tie.Kind is TieBreakerKind.Highest ? "highest" : "lowest";
 
-    /// <summary>"node 1" or "nodes 1, 2".</summary>
+    /// <summary>Formats node ids as "node 1" or "nodes 1, 2".</summary>
     internal static string Names(IEnumerable<NodeId> nodes)
     {
         NodeId[] all = [.. nodes];
@@ -196,14 +196,14 @@ internal static class WitnessRule
 
     private static string Seconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds:0.0} s");
 
-    /// <summary>A living ring with what speaks for it.</summary>
+    /// <summary>A live ring, with the criteria by which it is ranked.</summary>
     private sealed class Part
     {
         private readonly HashSet<ViewMember> _identities;
 
         public Part(WitnessPicture picture, NodeReport[] reports)
         {
-            var newest = reports.MaxBy(report => report.Terms)!; // there is one; while votes change its members weigh them differently
+            var newest = reports.MaxBy(report => report.Terms)!; // at least one report exists; during a vote change the members report different weights
             Ring = newest.Ring;
             Members = newest.Members;
             _identities = [.. Members.Select(member => member.Identity)];
@@ -231,7 +231,7 @@ internal static class WitnessRule
 
         public int Score { get; }
 
-        /// <summary>A member, in the same incarnation, was in the view that had the votes last.</summary>
+        /// <summary>True if a member, in the same incarnation, was in the view that last had the votes.</summary>
         public bool Continues { get; }
 
         public ulong PrimaryEpoch { get; }
@@ -240,17 +240,17 @@ internal static class WitnessRule
 
         public int Clients { get; }
 
-        /// <summary>When the witness first heard of it.</summary>
+        /// <summary>The time at which the witness first received a report for this ring.</summary>
         public Instant Since { get; }
 
         public string Name => Names(Members.Select(member => member.Node));
 
         public bool Has(ViewMember member) => _identities.Contains(member);
 
-        /// <summary>The node is a member, in whatever incarnation.</summary>
+        /// <summary>Returns true if the node is a member, in any incarnation.</summary>
         public bool Has(NodeId node) => Members.Any(member => member.Node == node);
 
-        /// <summary>Place in a list of the first node that is a member; the length of the list when none is.</summary>
+        /// <summary>Returns the index of the first listed node that is a member, or the list's length if none is.</summary>
         public int RankIn(IReadOnlyList<NodeId> nodes)
         {
             var rank = 0;

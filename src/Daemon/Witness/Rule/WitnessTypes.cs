@@ -4,48 +4,48 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Witness.Rule;
 
-/// <summary>What a node's heuristics commands say about its surroundings.</summary>
+/// <summary>The result of a node's heuristics commands, which check the health of its environment.</summary>
 internal enum HeuristicsResult
 {
-    /// <summary>None are configured.</summary>
+    /// <summary>No heuristics are configured.</summary>
     None,
 
-    /// <summary>They run; there is no result for this view yet.</summary>
+    /// <summary>The commands are running, and there is no result for this view yet.</summary>
     Running,
 
-    /// <summary>All ended with exit code 0 in time.</summary>
+    /// <summary>All commands exited with code 0 in time.</summary>
     Passed,
 
-    /// <summary>One did not.</summary>
+    /// <summary>At least one command failed or timed out.</summary>
     Failed,
 }
 
-/// <summary>Which part goes on when nothing else tells two apart.</summary>
-/// <param name="Kind">Lowest, highest, or list.</param>
-/// <param name="Nodes">Of a list, by preference.</param>
+/// <summary>Selects the winning partition when all other criteria are equal.</summary>
+/// <param name="Kind">Whether the lowest node id, the highest node id or a list decides.</param>
+/// <param name="Nodes">For a list, the nodes in order of preference.</param>
 internal sealed record WitnessTieBreaker(TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes)
 {
-    /// <summary>The part with the lowest node.</summary>
+    /// <summary>The tie-breaker that prefers the partition with the lowest node id.</summary>
     public static readonly WitnessTieBreaker Lowest = new(TieBreakerKind.Lowest, []);
 }
 
-/// <summary>A member of a view with its weight.</summary>
+/// <summary>A member of a view, with its votes.</summary>
 internal readonly record struct WeightedMember(NodeId Node, ulong Boot, ulong Votes)
 {
-    /// <summary>The node and its incarnation: the same number with another boot is somebody else.</summary>
+    /// <summary>The node id and its incarnation. A restarted node counts as a different member.</summary>
     public ViewMember Identity => new(Node, Boot);
 }
 
-/// <summary>The newest word of one node with a session.</summary>
-/// <param name="Node">Who says it.</param>
-/// <param name="Boot">The start of its daemon.</param>
-/// <param name="Ring">Its regular view.</param>
-/// <param name="Members">Of that view, ascending.</param>
-/// <param name="TotalVotes">Of all configured nodes.</param>
-/// <param name="WasQuorate">In the view before.</param>
-/// <param name="PrimaryEpoch">Of the last primary view it took part in.</param>
-/// <param name="Heuristics">Of this view.</param>
-/// <param name="Since">When the witness first heard this ring from this node.</param>
+/// <summary>The latest report of a node that has a session with the witness.</summary>
+/// <param name="Node">The reporting node.</param>
+/// <param name="Boot">The incarnation of its daemon.</param>
+/// <param name="Ring">The ring of its regular view.</param>
+/// <param name="Members">The members of that view, in ascending order.</param>
+/// <param name="TotalVotes">The sum of the votes of all configured nodes.</param>
+/// <param name="WasQuorate">True if the node was quorate in its previous view.</param>
+/// <param name="PrimaryEpoch">The epoch of the last primary view that the node was in.</param>
+/// <param name="Heuristics">The heuristics result for this view.</param>
+/// <param name="Since">The time at which this node first reported this ring.</param>
 internal sealed record NodeReport(
     NodeId Node,
     ulong Boot,
@@ -57,59 +57,59 @@ internal sealed record NodeReport(
     HeuristicsResult Heuristics,
     Instant Since)
 {
-    /// <summary>Newest era of the replicated tables that the node knows; 0: none.</summary>
+    /// <summary>The highest era of the replicated tables that the node knows; 0 if none.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>Newest number of terms on its disk; 0: nothing was ever changed, or an older daemon, which does not say.</summary>
+    /// <summary>The highest voting configuration number that the node has persisted. 0 if nothing has ever been changed, or if the daemon is too old to report it.</summary>
     public ulong Terms { get; init; }
 }
 
-/// <summary>The ring that the votes were last given to.</summary>
-/// <param name="Ring">Its id.</param>
-/// <param name="Members">Its members.</param>
-/// <param name="Epoch">Number of that decision.</param>
-/// <param name="Era">The least one in which the tables of that ring may go on.</param>
+/// <summary>The witness's latest grant of its votes to a ring.</summary>
+/// <param name="Ring">The ring's id.</param>
+/// <param name="Members">The ring's members.</param>
+/// <param name="Epoch">The grant number.</param>
+/// <param name="Era">The lowest era that the ring's replicated tables may use.</param>
 internal sealed record Grant(RingId Ring, IReadOnlyList<ViewMember> Members, ulong Epoch, ulong Era);
 
-/// <summary>A granted answer somebody may still act on.</summary>
-/// <param name="Node">Who got it.</param>
-/// <param name="Ring">For which ring.</param>
-/// <param name="Members">Of that ring; empty when they are not known.</param>
-/// <param name="Until">From then on certainly not, at no member of the ring.</param>
+/// <summary>A grant that was sent to a node and that may still be relied on.</summary>
+/// <param name="Node">The node that received the grant.</param>
+/// <param name="Ring">The ring that the grant is for.</param>
+/// <param name="Members">The ring's members; empty if they are unknown.</param>
+/// <param name="Until">The time after which no member of the ring relies on the grant.</param>
 internal sealed record OutstandingAnswer(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until);
 
-/// <summary>Everything a decision rests on.</summary>
+/// <summary>The complete input of a witness decision.</summary>
 internal sealed record WitnessPicture
 {
-    /// <summary>How votes are given.</summary>
+    /// <summary>The algorithm that chooses among the partitions.</summary>
     public required WitnessAlgorithm Algorithm { get; init; }
 
-    /// <summary>What decides last.</summary>
+    /// <summary>The tie-breaker for partitions that are otherwise equal.</summary>
     public WitnessTieBreaker TieBreaker { get; init; } = WitnessTieBreaker.Lowest;
 
-    /// <summary>Members of a view notice within this time that one of them is gone.</summary>
+    /// <summary>The settling time, within which the members of a view detect a failed member.</summary>
     public required TimeSpan Settle { get; init; }
 
-    /// <summary>A node that lives says within this time after the others that its view is over too. A machine without power closes no connection and says nothing.</summary>
+    /// <summary>How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host that lost power neither reports nor closes its connection.</summary>
     public required TimeSpan Patience { get; init; }
 
-    /// <summary>Of every node with a session that has reported, ascending by node.</summary>
+    /// <summary>The latest report of each node that has a session and has reported, in ascending node order.</summary>
     public required IReadOnlyList<NodeReport> Reports { get; init; }
 
-    /// <summary>Who has the votes, or had them last; null when nobody is known.</summary>
+    /// <summary>The current or most recent grant; null if none is known.</summary>
     public Grant? Holder { get; init; }
 
-    /// <summary>Answers that may still be believed.</summary>
+    /// <summary>The grants that nodes may still rely on.</summary>
     public IReadOnlyList<OutstandingAnswer> Outstanding { get; init; } = [];
 
-    /// <summary>Rings of which a member knows the newest terms that the witness has heard of; no other gets the votes. Null: nothing was ever changed.</summary>
+    /// <summary>The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the configuration has never changed.</summary>
     public IReadOnlySet<RingId>? Knowing { get; init; }
 }
 
-/// <summary>Who gets the votes.</summary>
-/// <param name="Ring">The ring they are given to now; null: to none.</param>
-/// <param name="Waits">The ring that would get them but for <paramref name="Recheck"/>; its members keep what they have until then.</param>
-/// <param name="WaitsAll">The reports are not complete: no ring is refused yet.</param>
-/// <param name="Recheck">When time alone may change the decision.</param>
-/// <param name="Why">One sentence.</param>
+/// <summary>The result of <see cref="WitnessRule"/>: which ring gets the votes.</summary>
+/// <param name="Ring">The ring that is granted the votes now; null if none is.</param>
+/// <param name="Waits">The ring that would get the votes but must wait until <paramref name="Recheck"/>. Its members keep any current grant until then.</param>
+/// <param name="WaitsAll">True if reports are still missing, so no ring is refused yet.</param>
+/// <param name="Recheck">The time at which the decision may change without new input.</param>
+/// <param name="Why">A sentence that explains the decision.</param>
 internal sealed record WitnessDecision(RingId? Ring, RingId? Waits, bool WaitsAll, Instant Recheck, string Why);

@@ -3,13 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>Lines that strangers can provoke: at most ten a second; how many were left out is told with the next one. Safe for several threads.</summary>
+/// <summary>Rate-limits the log lines that untrusted peers can trigger to ten per second. The number of suppressed lines is logged with the next one. Thread-safe.</summary>
 internal sealed class RefusalLog(ILogger logger)
 {
-    /// <summary>More in one second are counted, not written.</summary>
+    /// <summary>The maximum number of lines per second. Further rejections are only counted.</summary>
     public const int LinesPerSecondMax = 10;
 
-    /// <summary>Names in certificates are chosen by those who come with them.</summary>
+    /// <summary>The maximum length of a logged reason, which can contain certificate names chosen by the peer.</summary>
     private const int WhyCharactersMax = 400;
 
     private readonly Lock _gate = new();
@@ -17,7 +17,7 @@ internal sealed class RefusalLog(ILogger logger)
     private int _written;
     private long _lost;
 
-    /// <summary>Somebody was refused.</summary>
+    /// <summary>Logs that a peer was rejected, unless the rate limit has been reached.</summary>
     public void Add(string remote, string why)
     {
         long lost;

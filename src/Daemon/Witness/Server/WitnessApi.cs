@@ -6,13 +6,13 @@ using Membership.V1;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>The witness's gRPC service: lets nodes in whose certificate names them, and carries their sessions to the loop.</summary>
+/// <summary>The witness's gRPC service. Authenticates each node by its certificate and connects its session to the witness loop.</summary>
 internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, RefusalLog refusals) : WitnessService.WitnessServiceBase
 {
-    /// <summary>Who has not said who he is by then is cut off.</summary>
+    /// <summary>The time within which a client must send its hello before it is disconnected.</summary>
     public static readonly TimeSpan HelloMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Messages of a session in one second; a node needs a handful. More end the session.</summary>
+    /// <summary>The maximum number of messages per second in one session; exceeding it ends the session. A node needs only a few.</summary>
     public const int MessagesPerSecondMax = 50;
 
     public override async Task Session(IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> answers, ServerCallContext context)
@@ -20,7 +20,7 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         var hello = await ReadHelloAsync(requests, context);
         var session = Admit(hello, context);
         if (await loop.ConnectAsync(session, context.CancellationToken) is { } refusal)
-            throw Refuse(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", $"node {session.NodeName} of cluster {session.Cluster} is refused: {refusal}");
+            throw Refuse(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", $"node {session.NodeName} of cluster {session.Cluster} was rejected: {refusal}");
         try
         {
             using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
@@ -47,18 +47,18 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            throw RichError.Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello within {HelloMax.TotalSeconds} s").ToException();
+            throw RichError.Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello message was received within {HelloMax.TotalSeconds} s").ToException();
         }
 
-        throw RichError.Of(StatusCode.InvalidArgument, "WITNESS_NO_HELLO", "a session begins with a hello").ToException();
+        throw RichError.Of(StatusCode.InvalidArgument, "WITNESS_NO_HELLO", "the first message of a session must be a hello").ToException();
     }
 
     private WitnessSession Admit(WitnessHello said, ServerCallContext context)
     {
         if (context.GetClientCertificate() is not { } certificate)
-            throw Refuse(context, StatusCode.Unauthenticated, "WITNESS_NO_CERTIFICATE", "the witness serves nodes with a certificate only");
+            throw Refuse(context, StatusCode.Unauthenticated, "WITNESS_NO_CERTIFICATE", "the witness requires a client certificate");
         if (WitnessCodec.Read(said, out var why) is not { } hello)
-            throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_HELLO", $"the hello makes no sense: {why}");
+            throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_HELLO", $"invalid hello message: {why}");
         if (NodeCertificate.WhyNot(certificate, said.Cluster, said.NodeName) is { } stranger)
             throw Refuse(context, StatusCode.PermissionDenied, "WITNESS_WRONG_CERTIFICATE", stranger);
         if (configuration.WhyNot(said.Cluster, hello.Algorithm) is { } unserved)
@@ -87,7 +87,7 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The session is over.
+            // The session has ended.
         }
     }
 
@@ -97,14 +97,14 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         {
             case WitnessRequest.KindOneofCase.Report:
                 if (WitnessCodec.Read(request.Report, session.Hello, out var why) is not { } report)
-                    throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT", $"the report of node {session.NodeName} makes no sense: {Printable.Text(why, 200)}");
+                    throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT", $"invalid report from node {session.NodeName}: {Printable.Text(why, 200)}");
                 await loop.ReportAsync(session, request.Report.Number, report, request.Report.GrantEpoch, cancellationToken);
                 break;
             case WitnessRequest.KindOneofCase.Release:
                 await loop.ReleaseAsync(session, cancellationToken);
                 break;
             default:
-                throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST", $"node {session.NodeName} sent something that is neither a report nor a release");
+                throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST", $"node {session.NodeName} sent a message that is neither a report nor a release");
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The session is over.
+            // The session has ended.
         }
     }
 }

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>The one loop that owns every cluster of a witness: takes what sessions say, decides, makes grants durable, answers.</summary>
+/// <summary>The single loop that owns the state of all clusters of a witness. It handles session input, decides, persists grants and then sends the responses.</summary>
 internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILogger logger)
 {
-    /// <summary>What waits for the loop; a full queue makes sessions wait, and their connections with them.</summary>
+    /// <summary>The capacity of the loop's queue. When it is full, sessions wait, which applies backpressure to their connections.</summary>
     private const int InboxCapacity = 1024;
 
     private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
@@ -17,10 +17,10 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     private readonly Instant _started = clock.Now;
     private ulong _sessions;
 
-    /// <summary>A number for a new session.</summary>
+    /// <summary>Allocates an id for a new session.</summary>
     public ulong NextSession() => Interlocked.Increment(ref _sessions);
 
-    /// <summary>Begins a session; null, or why it is refused.</summary>
+    /// <summary>Starts a session. Returns null, or the reason for rejecting it.</summary>
     public async Task<string?> ConnectAsync(WitnessSession session, CancellationToken cancellationToken)
     {
         var refusal = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,7 +28,7 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         return await refusal.Task.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Hands over a report.</summary>
+    /// <summary>Queues a node's report for the loop.</summary>
     public ValueTask ReportAsync(WitnessSession session, ulong number, NodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => ChangeAsync(
         session,
         cluster =>
@@ -37,23 +37,23 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         },
         cancellationToken);
 
-    /// <summary>The node gives up what it has.</summary>
+    /// <summary>Queues a node's release of its grant.</summary>
     public ValueTask ReleaseAsync(WitnessSession session, CancellationToken cancellationToken) =>
         ChangeAsync(session, cluster => cluster.Core.Release(clock.Now, session.Id), cancellationToken);
 
-    /// <summary>The session is over.</summary>
+    /// <summary>Queues the end of a session.</summary>
     public ValueTask DisconnectAsync(WitnessSession session) => ChangeAsync(
         session,
         cluster =>
         {
             cluster.Core.Disconnect(session.Id);
             cluster.Sessions.Remove(session.Id);
-            WitnessLog.SessionEnds(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node ended it, or cannot be reached");
+            WitnessLog.SessionEnds(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node closed it or is unreachable");
         },
         CancellationToken.None);
 
-    /// <summary>Runs until cancelled.</summary>
-    /// <exception cref="StateException">A grant cannot be made durable; it was not told, and the witness must end.</exception>
+    /// <summary>Runs the loop until cancelled.</summary>
+    /// <exception cref="StateException">A grant could not be persisted. It was not sent, and the witness must exit.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -80,7 +80,7 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         if (next != Instant.Never)
         {
             var rest = next - clock.Now;
-            due.CancelAfter(rest > TimeSpan.Zero ? rest + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero); // timers are cut to whole milliseconds
+            due.CancelAfter(rest > TimeSpan.Zero ? rest + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero); // timers truncate to whole milliseconds
         }
 
         try
@@ -89,11 +89,11 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         }
         catch (OperationCanceledException)
         {
-            // A deadline, or the end; the caller looks.
+            // A deadline passed or the loop was cancelled. The caller checks which.
         }
     }
 
-    // Of a session that was let in, so that its cluster is known.
+    // Only for sessions that were admitted, so the cluster exists.
     private ValueTask ChangeAsync(WitnessSession session, Action<Served> change, CancellationToken cancellationToken) => _inbox.Writer.WriteAsync(
         () =>
         {
@@ -112,10 +112,10 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         }
         catch (StateException unreadable)
         {
-            return unreadable.Message;   // the witness goes on for its other clusters
+            return unreadable.Message;   // keep serving the other clusters
         }
 
-        if (cluster is null) return $"this witness serves {WitnessServerConfiguration.ClustersMax} clusters already; that is its limit";
+        if (cluster is null) return $"this witness has reached its limit of {WitnessServerConfiguration.ClustersMax} clusters";
         if (cluster.Core.Connect(clock.Now, session.Id, session.Hello) is { } refusal) return refusal;
         cluster.Sessions[session.Id] = session;
         Evaluate(cluster);
@@ -150,11 +150,11 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
 
         foreach (var session in cluster.Sessions.Values)
         {
-            if (!cluster.Core.IsCurrent(session.Id)) session.End("it was silent for a whole lease, or the node began a newer session");
+            if (!cluster.Core.IsCurrent(session.Id)) session.End("the node sent nothing for a full lease period, or started a newer session");
         }
     }
 
-    /// <summary>A cluster and its sessions.</summary>
+    /// <summary>The state and the open sessions of one cluster.</summary>
     private sealed record Served(string Name, WitnessCluster Core)
     {
         public SortedDictionary<ulong, WitnessSession> Sessions { get; } = [];

@@ -9,28 +9,28 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>One run of <c>membershipd --witness</c>.</summary>
+/// <summary>The entry points of <c>membershipd --witness</c>.</summary>
 internal static class WitnessProcess
 {
-    /// <summary>How often certificates of open connections are looked at again.</summary>
+    /// <summary>The interval for rechecking the certificates of open connections.</summary>
     private static readonly TimeSpan CertificatePace = TimeSpan.FromMinutes(1);
 
-    /// <summary>Sessions that take longer to end are cut off.</summary>
+    /// <summary>The time that sessions get to end on shutdown before they are disconnected.</summary>
     private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>Checks the configuration and the files it names; 0, or 78 with all mistakes.</summary>
-    /// <exception cref="StartException">78.</exception>
+    /// <summary>Validates the configuration and the files that it refers to. Returns exit code 0 if they are valid.</summary>
+    /// <exception cref="StartException">The configuration is invalid (exit code 78). The message lists all errors.</exception>
     public static int Check(CommandLine line, TextWriter output)
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         var until = Load(configuration).Current.ExpiresAt;
         output.WriteLine($"{line.ConfigFile}: good: witness at {configuration.Listen} for {Served(configuration)}");
-        if (until <= DateTime.UtcNow) output.WriteLine($"{configuration.Tls.Certificate}: the certificate has ended on {until:yyyy-MM-dd}, or an authority that it needs has: nodes refuse this witness. Make a new one with mbr ca issue. (warning)");
+        if (until <= DateTime.UtcNow) output.WriteLine($"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
         return ExitCode.Ok;
     }
 
-    /// <summary>Runs until a signal or a failure ends it; returns the exit code.</summary>
-    /// <exception cref="StartException">It cannot start.</exception>
+    /// <summary>Runs the witness until a signal or a failure stops it, and returns the exit code.</summary>
+    /// <exception cref="StartException">The witness cannot start.</exception>
     public static async Task<int> RunAsync(CommandLine line)
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
@@ -59,7 +59,7 @@ internal static class WitnessProcess
         await Task.WhenAny(stop.Task, running, looking);
         var code = await StopAsync(server, stop, running, logger);
         await ends.CancelAsync();
-        await Task.WhenAll(code == ExitCode.Ok ? running : Task.CompletedTask, looking); // a loop that failed has been told already
+        await Task.WhenAll(code == ExitCode.Ok ? running : Task.CompletedTask, looking); // a failure of the loop has already been logged
         return code;
     }
 
@@ -88,7 +88,7 @@ internal static class WitnessProcess
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{configuration.Listen}: the witness cannot listen there: {unusable.Message} Correct listen in its configuration, or see what uses the port: ss -ltnp");
+            throw new StartException(ExitCode.InputOutput, $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
         }
     }
 
@@ -101,7 +101,7 @@ internal static class WitnessProcess
         }
         catch (OperationCanceledException)
         {
-            // The witness stops.
+            // The witness is shutting down.
         }
     }
 

@@ -6,35 +6,35 @@ using Membership.Quorum;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>A cluster that a witness serves.</summary>
-/// <param name="Name">As in its configuration.</param>
-/// <param name="Algorithm">The only one it may use; null: any.</param>
+/// <param name="Name">The name in the cluster's own configuration.</param>
+/// <param name="Algorithm">The only algorithm that the cluster may use; null allows any.</param>
 internal sealed record WitnessedCluster(string Name, WitnessAlgorithm? Algorithm);
 
-/// <summary>witness.yaml as checked values.</summary>
-/// <param name="Listen">Where nodes reach it.</param>
-/// <param name="Tls">Who it is and whom it believes.</param>
-/// <param name="Clusters">Those it serves; null: every cluster whose nodes have a certificate of the authorities.</param>
+/// <summary>The validated content of witness.yaml.</summary>
+/// <param name="Listen">The address on which the witness accepts nodes.</param>
+/// <param name="Tls">The witness's certificate and key, and the CAs that it trusts.</param>
+/// <param name="Clusters">The clusters to serve; null serves any cluster whose nodes have a certificate from a trusted CA.</param>
 internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tls, IReadOnlyList<WitnessedCluster>? Clusters)
 {
-    /// <summary>Clusters that one witness serves at most.</summary>
+    /// <summary>The maximum number of clusters that one witness serves.</summary>
     public const int ClustersMax = 256;
 
-    private const string ListenRemedy = "Write for example listen: \"0.0.0.0:5403\".";
-    private const string TlsRemedy = "Write tls: { ca: ca.pem, certificate: witness.pem, key: witness.key }.";
-    private const string ClustersRemedy = "Write clusters: any, or a list like [{ name: web, algorithm: ffsplit }].";
+    private const string ListenRemedy = "Example: listen: \"0.0.0.0:5403\".";
+    private const string TlsRemedy = "Example: tls: { ca: ca.pem, certificate: witness.pem, key: witness.key }.";
+    private const string ClustersRemedy = "Use clusters: any, or a list such as [{ name: web, algorithm: ffsplit }].";
 
-    /// <summary>Null, or why a cluster is not served like this.</summary>
+    /// <summary>Returns null if the witness serves this cluster with this algorithm; otherwise the reason that it does not.</summary>
     public string? WhyNot(string cluster, WitnessAlgorithm algorithm)
     {
         if (Clusters is null) return null;
-        if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served) return $"cluster {cluster} is not among the clusters of this witness; add it to clusters in its configuration";
+        if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served) return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
         return served.Algorithm is null || served.Algorithm == algorithm
             ? null
-            : $"cluster {cluster} may use {WitnessCodec.Word(served.Algorithm.Value)} here, not {WitnessCodec.Word(algorithm)}; change one of the two configurations";
+            : $"this witness allows only {WitnessCodec.Word(served.Algorithm.Value)} for cluster {cluster}, not {WitnessCodec.Word(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
     }
 
-    /// <summary>Reads a file.</summary>
-    /// <exception cref="StartException">78: it cannot be read, or all mistakes in it.</exception>
+    /// <summary>Reads and validates a witness configuration file.</summary>
+    /// <exception cref="StartException">The file is unreadable or invalid (exit code 78). The message lists all errors.</exception>
     public static WitnessServerConfiguration ReadFile(string file)
     {
         byte[] bytes;
@@ -44,7 +44,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.Configuration, $"{file}: the configuration of the witness cannot be read: {failed.Message} Name another file with --config FILE.");
+            throw new StartException(ExitCode.Configuration, $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
         }
 
         var mistakes = new MistakeList(file);
@@ -52,7 +52,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         return configuration ?? throw new StartException(ExitCode.Configuration, string.Join('\n', mistakes.Mistakes));
     }
 
-    /// <summary>Binds the bytes of a file; null after adding every mistake.</summary>
+    /// <summary>Parses and validates the content of a file. If it is invalid, adds every error to the list and returns null.</summary>
     public static WitnessServerConfiguration? Read(string file, ReadOnlySpan<byte> bytes, MistakeList mistakes)
     {
         if (MapBinder.OfFile(bytes, mistakes, "listen: \"0.0.0.0:5403\"", "listen", "tls", "clusters") is not { } map) return null;
@@ -89,13 +89,13 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         if (file.Require("clusters", ClustersRemedy) is not { } place) return null;
         if (place is YamlScalar { Text: "any" }) return null;
         var items = file.List("clusters", ClustersRemedy);
-        if (place is YamlList && items.Count is 0 or > ClustersMax) file.Add("clusters", $"is a list of {items.Count}, not of 1 to {ClustersMax}. {ClustersRemedy}");
+        if (place is YamlList && items.Count is 0 or > ClustersMax) file.Add("clusters", $"has {items.Count} entries, but must have 1 to {ClustersMax}. {ClustersRemedy}");
         var clusters = new List<WitnessedCluster>();
         for (var i = 0; i < items.Count; i++)
         {
             if (file.Map(items[i], $"clusters[{i}]", ClustersRemedy, "name", "algorithm") is not { } map) continue;
             var name = ConfigurationReader.ReadName(map, "name", ClustersRemedy);
-            if (ConfigurationReader.IsName(name) && clusters.Exists(other => other.Name == name)) map.Add("name", $"is {name}, which is in the list twice. Delete one of them.");
+            if (ConfigurationReader.IsName(name) && clusters.Exists(other => other.Name == name)) map.Add("name", $"is {name}, which is listed twice. Delete one of the entries.");
             var algorithm = map.Choice("algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
             clusters.Add(new WitnessedCluster(name, algorithm));
         }

@@ -3,10 +3,10 @@ using Membership.Daemon.Witness.Rule;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>One node's session as the service and the loop share it.</summary>
+/// <summary>One node's session, shared between the gRPC service and the witness loop.</summary>
 internal sealed class WitnessSession(ulong id, string cluster, string nodeName, SessionHello hello)
 {
-    /// <summary>Answers waiting for a slow node. The newest says all there is to say; older ones may be dropped.</summary>
+    /// <summary>The number of responses queued for a slow node. Older ones are dropped, because the newest supersedes them.</summary>
     private const int AnswersMax = 4;
 
     private readonly Channel<SessionAnswer> _answers = Channel.CreateBounded<SessionAnswer>(
@@ -14,31 +14,31 @@ internal sealed class WitnessSession(ulong id, string cluster, string nodeName, 
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Number of the session, never used again in this process.</summary>
+    /// <summary>The session's id, never reused within this process.</summary>
     public ulong Id { get; } = id;
 
-    /// <summary>Its cluster.</summary>
+    /// <summary>The name of the node's cluster.</summary>
     public string Cluster { get; } = cluster;
 
-    /// <summary>Its node, as configured.</summary>
+    /// <summary>The node's configured name.</summary>
     public string NodeName { get; } = nodeName;
 
-    /// <summary>What it said first.</summary>
+    /// <summary>The hello message that started the session.</summary>
     public SessionHello Hello { get; } = hello;
 
-    /// <summary>Answers for the node.</summary>
+    /// <summary>The responses waiting to be sent to the node.</summary>
     public ChannelReader<SessionAnswer> Answers => _answers.Reader;
 
-    /// <summary>Completes when the witness ended the session.</summary>
+    /// <summary>Completes when the witness has ended the session.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>Why the witness ended it; null while it goes on.</summary>
+    /// <summary>The reason that the witness ended the session; null while it is active.</summary>
     public string? EndReason { get; private set; }
 
-    /// <summary>Loop: hands an answer over.</summary>
+    /// <summary>Queues a response for the node. Called by the witness loop.</summary>
     public void Answer(SessionAnswer answer) => _answers.Writer.TryWrite(answer);
 
-    /// <summary>Loop: ends the session.</summary>
+    /// <summary>Ends the session. Called by the witness loop.</summary>
     public void End(string reason)
     {
         EndReason ??= reason;

@@ -6,8 +6,8 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>What a witness must know after a restart: of each cluster the newest grant, in two files that are both written before a grant is told.</summary>
-/// <remarks>A cluster of which neither file is readable is treated as unknown, which costs it one lease of waiting but never two grants.</remarks>
+/// <summary>Persists each cluster's latest grant across witness restarts. Both copies are written before the grant is sent.</summary>
+/// <remarks>If neither copy is readable, the cluster is treated as unknown. It then waits one lease for the votes, so two grants never overlap.</remarks>
 internal sealed class WitnessStore : IDisposable
 {
     private const int HeadBytes = 8 + 2 + 8 + 8 + 8 + 2;
@@ -17,10 +17,10 @@ internal sealed class WitnessStore : IDisposable
     private const int ElsewhereBytes = 2 + 8;
     private const long HoldMillisecondsMax = 24 * 3600 * 1000;
 
-    private const string Consequence = "A grant must be durable before it is told, so the witness does not go on. "
-        + "Fix: make room or repair the file system (df, dmesg), and check that its user owns the directory; then start again.";
+    private const string Consequence = "The witness cannot continue, because a grant must be saved before it is sent. "
+        + "Fix: free disk space or repair the file system (df, dmesg), and check that the witness's user owns the directory. Then restart the witness.";
 
-    /// <summary>How a grant is written: epoch, ring, hold in milliseconds, members, era, newest number of terms, settling time in milliseconds, and for each node the newest grant to a ring without it. Older witnesses ended before the era, behind it, or before the last part.</summary>
+    /// <summary>The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, settling time (ms), and for each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the per-node list.</summary>
     public static readonly FileFormat<GrantRecord> GrantFile = new("MBRWITN1", Encode, Decode);
 
     private readonly DurableDirectory _directory;
@@ -28,8 +28,8 @@ internal sealed class WitnessStore : IDisposable
 
     private WitnessStore(DurableDirectory directory) => _directory = directory;
 
-    /// <summary>Creates (0700) or opens the directory and takes its lock.</summary>
-    /// <exception cref="StateException">65: another witness uses it. 74: it cannot be used.</exception>
+    /// <summary>Creates (mode 0700) or opens the directory and locks it.</summary>
+    /// <exception cref="StateException">Another witness is using the directory (exit code 65), or it cannot be used (74).</exception>
     public static WitnessStore Open(string path)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
@@ -39,34 +39,34 @@ internal sealed class WitnessStore : IDisposable
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StateException(ExitCode.InputOutput, $"{path}: the state directory cannot be made: {failed.Message} Name another with --state-dir DIR.");
+            throw new StateException(ExitCode.InputOutput, $"{path}: cannot create the state directory: {failed.Message} Specify another directory with --state-dir DIR.");
         }
 
         return DurableDirectory.Open(path, "grant.new", Consequence, out _) is { } directory
             ? new WitnessStore(directory)
-            : throw new StateException(ExitCode.BadState, $"{path}: in use by another witness. This one does not start. Fix: stop the other, or give each its own --state-dir.");
+            : throw new StateException(ExitCode.BadState, $"{path}: the state directory is in use by another witness. This witness does not start. Fix: stop the other witness, or give each its own --state-dir.");
     }
 
-    /// <summary>The newest grant of a cluster; null when there is none that can be read. <paramref name="warning"/>: what the operator should know, or null.</summary>
-    /// <exception cref="StateException">74: the files cannot be read.</exception>
+    /// <summary>Loads a cluster's latest grant, or returns null if none is readable. <paramref name="warning"/> receives a message for the operator, or null.</summary>
+    /// <exception cref="StateException">Reading the files failed with an I/O error (exit code 74).</exception>
     public GrantRecord? Load(string cluster, out string? warning)
     {
         var files = FilesOf(cluster);
         var newest = files.Read();
         warning = files.Unreadable.Count == 0 ? null
-            : newest is null ? $"{_directory.Path}: the last grant of cluster {cluster} cannot be read; nobody gets its votes before one whole lease has passed"
-            : $"{_directory.Path}/{files.Unreadable[0]} cannot be read; the other of 2 files is used. If this repeats, check the disk";
+            : newest is null ? $"{_directory.Path}: the last grant of cluster {cluster} is unreadable; no partition gets the witness's votes until one full lease has passed"
+            : $"{_directory.Path}/{files.Unreadable[0]} is unreadable; the other copy is used. If this happens again, check the disk";
         return newest;
     }
 
-    /// <summary>Makes a grant durable in both files.</summary>
-    /// <exception cref="StateException">74: it is not; the grant must not be told.</exception>
+    /// <summary>Writes a grant durably to both copies.</summary>
+    /// <exception cref="StateException">The write failed (exit code 74). The grant must not be sent.</exception>
     public void Save(string cluster, GrantRecord record) => FilesOf(cluster).Write(record);
 
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _directory.Dispose();
 
-    // Names of clusters are letters, digits, dots, dashes and underscores; none of them leads out of the directory or meets lock or grant.new.
+    // Cluster names contain only letters, digits, dots, dashes and underscores, so these file names cannot escape the directory or collide with lock or grant.new.
     private TwinFiles<GrantRecord> FilesOf(string cluster)
     {
         if (!_grants.TryGetValue(cluster, out var files)) _grants[cluster] = files = new TwinFiles<GrantRecord>(_directory, $"cluster-{cluster}", GrantFile);
