@@ -102,7 +102,7 @@ public readonly record struct LeaseTimes(TimeSpan Lease, TimeSpan LinkDown)
 /// <param name="Epoch">The number of the last primary view that the node was in; 0 if there was none.</param>
 /// <param name="Members">The members of that view, in ascending order.</param>
 /// <param name="Terms">The committed voting configuration.</param>
-/// <param name="Pending">Configurations that were agreed but are not known to be committed. A partition needs quorum under these too (joint consensus). In ascending order, numbered above <paramref name="Terms"/>.</param>
+/// <param name="Pending">Configurations that were agreed but are not known to be committed. A partition needs quorum under these too (joint consensus). In ascending order, numbered above <paramref name="Terms"/>, or equal to it for a conflicting voter set.</param>
 /// <param name="HighestExpected">The highest expected votes ever seen (expected-votes-tracking), excluding the witness.</param>
 public sealed record QuorumRecord(
     ulong Epoch, IReadOnlyList<NodeId> Members, QuorumTerms Terms, IReadOnlyList<QuorumTerms> Pending, ulong HighestExpected)
