@@ -1,6 +1,6 @@
 namespace Membership.Keeper;
 
-/// <summary>Wakes one thread. A ring that nobody waits for is kept; several are one.</summary>
+/// <summary>An auto-reset signal that wakes one thread. A signal set while no thread waits is remembered; repeated signals count as one.</summary>
 internal sealed class Bell
 {
     private readonly object _gate = new();
@@ -15,7 +15,7 @@ internal sealed class Bell
         }
     }
 
-    /// <summary>Waits for a ring, or for <paramref name="milliseconds"/>.</summary>
+    /// <summary>Blocks until the signal is set or <paramref name="milliseconds"/> have elapsed.</summary>
     public void Wait(int milliseconds = Timeout.Infinite)
     {
         lock (_gate)

@@ -1,22 +1,22 @@
 namespace Membership.Keeper;
 
-/// <summary>The command line of membership-keeper.</summary>
+/// <summary>The parsed command-line options of membership-keeper.</summary>
 internal sealed record CommandLine
 {
     public const string DefaultDirectory = "/run/membership-keeper";
 
-    /// <summary>What --help prints.</summary>
+    /// <summary>The text that --help prints.</summary>
     public const string Help = $"""
         usage: membership-keeper [--dir DIR] [--idle-exit]
 
-        Starts and stops on this machine what membershipd tells it to, and lets go in time when membershipd falls silent.
+        Starts and stops cluster resources on this node for membershipd. Stops them when membershipd no longer renews its lease.
 
-          --dir DIR      where membershipd finds it: socket, lease, logs (default {DefaultDirectory}; created with mode 0700)
-          --idle-exit    end when nothing is held and no daemon has been there for 10 s
-          --version      print the version and end
-          --help         print this and end
+          --dir DIR      directory for the socket, lease file and logs (default {DefaultDirectory}; created with mode 0700)
+          --idle-exit    exit after 10 s with no resources and no daemon connected
+          --version      print the version and exit
+          --help         print this help and exit
 
-        exit codes: 0 ended as asked (what runs goes on), 64 usage, 65 another keeper serves the directory, 70 internal, 74 input or output
+        exit codes: 0 normal exit (resources keep running), 64 usage error, 65 directory in use by another keeper, 70 internal error, 74 I/O error
 
         """;
 
@@ -28,22 +28,22 @@ internal sealed record CommandLine
 
     public bool ShowHelp { get; private init; }
 
-    /// <summary>Reads the arguments; <c>--dir DIR</c> and <c>--dir=DIR</c> mean the same.</summary>
-    /// <exception cref="StartException">Exit code 64: names the argument and what would be right.</exception>
+    /// <summary>Parses the command-line arguments. <c>--dir DIR</c> and <c>--dir=DIR</c> are equivalent.</summary>
+    /// <exception cref="StartException">An argument is invalid (exit code 64). The message names it and points to the correct usage.</exception>
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         var line = new CommandLine();
         for (var i = 0; i < arguments.Count; i++)
         {
             var (name, attached) = arguments[i].Split('=', 2) is [var left, var right] ? (left, right) : (arguments[i], null);
-            if (attached is not null && name is not "--dir") throw Usage($"{arguments[i]} is not an option");
+            if (attached is not null && name is not "--dir") throw Usage($"unknown option {arguments[i]}");
             line = name switch
             {
                 "--dir" => line with { Directory = DirectoryOf(attached ?? (++i < arguments.Count ? arguments[i] : "")) },
                 "--idle-exit" => line with { IdleExit = true },
                 "--version" => line with { ShowVersion = true },
                 "--help" or "-h" => line with { ShowHelp = true },
-                _ => throw Usage($"{name} is not an option"),
+                _ => throw Usage($"unknown option {name}"),
             };
         }
 
@@ -51,7 +51,7 @@ internal sealed record CommandLine
     }
 
     private static string DirectoryOf(string value) =>
-        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal) ? throw Usage("--dir needs a directory") : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
+        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal) ? throw Usage("--dir requires a directory") : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
 
     private static StartException Usage(string text) => new(ExitCode.Usage, $"membership-keeper: {text}. See membership-keeper --help.");
 }

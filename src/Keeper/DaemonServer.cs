@@ -5,21 +5,21 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>Listens for the daemon. Its connection may come and go; what is held does not depend on it.</summary>
+/// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns probes, PowerOrders power, KeeperLog log)
 {
-    /// <summary>Events that wait for a daemon which does not read; one more ends its connection.</summary>
+    /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int EventsMax = 4096;
 
-    /// <summary>Connections at the same time; one more is closed at once.</summary>
+    /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     private const int ConnectionsMax = 16;
 
     private int _connections;
 
-    /// <summary>Somebody is connected.</summary>
+    /// <summary>Whether at least one connection is open.</summary>
     public bool IsConnected => Volatile.Read(ref _connections) > 0;
 
-    /// <summary>Serves until cancelled, and then until the last word is on its way.</summary>
+    /// <summary>Accepts connections until cancelled, then waits until their queued events have been sent.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         List<Task> served = [];
@@ -32,7 +32,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
                 if (Interlocked.Increment(ref _connections) <= ConnectionsMax)
                 {
                     served.Add(ServeAsync(socket, cancellationToken));
-                    served[^1].LogOnFailure("a connection of the daemon");   // the daemon connects again
+                    served[^1].LogOnFailure("serving a daemon connection");   // Not fatal: the daemon reconnects.
                 }
                 else
                 {
@@ -52,19 +52,19 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         await using var stream = new NetworkStream(socket, ownsSocket: true);
         var events = Channel.CreateBounded<KeeperEvent>(new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
         var writing = WriteAsync(stream, events.Reader);
-        writing.StopOnFailure("writing to the daemon");   // the daemon would give orders and never get an answer
+        writing.StopOnFailure("writing to the daemon");   // Fatal: the daemon's commands would never get a response.
         try
         {
             await ReadAsync(new LineReader(stream), events.Writer, cancellationToken);
         }
         catch (InvalidDataException e)
         {
-            log.Say($"a connection was closed: {e.Message}");
+            log.Say($"closed a daemon connection: {e.Message}");
             events.Writer.TryWrite(new KeeperEvent.Rejected(e.Message));
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            // Gone, as daemons may be.
+            // The daemon disconnected, which is normal.
         }
         finally
         {
@@ -80,13 +80,13 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
-            else if (command is KeeperCommand.Probe probe) probes.AnswerAsync(probe, events).LogOnFailure("a probe");   // some take seconds
-            else if (command is KeeperCommand.Power order && holdings.Obeys(events)) power.AnswerAsync(order, events).LogOnFailure("a fence order");
+            else if (command is KeeperCommand.Probe probe) probes.AnswerAsync(probe, events).LogOnFailure("a probe");   // Not awaited: a probe can take seconds.
+            else if (command is KeeperCommand.Power order && holdings.Obeys(events)) power.AnswerAsync(order, events).LogOnFailure("a fencing operation");
             else holdings.Obey(command, events);
         }
     }
 
-    /// <summary>Ends with the channel, and then ends the connection.</summary>
+    /// <summary>Writes events to the daemon until the channel completes, then shuts the connection down.</summary>
     private static async Task WriteAsync(NetworkStream stream, ChannelReader<KeeperEvent> events)
     {
         try
@@ -96,7 +96,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
-            // Gone; the reading side sees it too.
+            // The connection is closed. The read loop detects that too.
         }
     }
 }

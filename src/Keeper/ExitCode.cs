@@ -1,26 +1,26 @@
 namespace Membership.Keeper;
 
-/// <summary>How the keeper ends; the numbers are those of membershipd.</summary>
+/// <summary>The keeper's process exit codes. The values match those of membershipd.</summary>
 internal static class ExitCode
 {
     public const int Ok = 0;
 
-    /// <summary>A wrong command line.</summary>
+    /// <summary>The command line is invalid.</summary>
     public const int Usage = 64;
 
-    /// <summary>Another keeper serves the directory.</summary>
+    /// <summary>Another keeper is already using the directory.</summary>
     public const int BadState = 65;
 
-    /// <summary>Our mistake.</summary>
+    /// <summary>An internal error (a bug) stopped the keeper.</summary>
     public const int Internal = 70;
 
-    /// <summary>A file or socket cannot be used.</summary>
+    /// <summary>An I/O error occurred on a file or socket.</summary>
     public const int InputOutput = 74;
 }
 
-/// <summary>The keeper cannot start; the message is for the operator and names the remedy.</summary>
+/// <summary>Thrown when the keeper cannot start. The message tells the operator how to fix the problem.</summary>
 internal sealed class StartException(int exitCode, string message) : Exception(message)
 {
-    /// <summary>One of <see cref="Keeper.ExitCode"/>.</summary>
+    /// <summary>The process exit code, one of the <see cref="Keeper.ExitCode"/> constants.</summary>
     public int ExitCode { get; } = exitCode;
 }

@@ -5,33 +5,34 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>One start as a later keeper must know it.</summary>
-/// <param name="Trace">Null until it was started, and for types that leave none.</param>
-/// <param name="Group">Folder of the <see cref="ControlGroup"/> in which its programs are; null: none can be made here.</param>
-/// <param name="Exclusive">It must never run twice; null: nobody said, and it counts as true.</param>
+/// <summary>The persisted state of one hold (one run of a resource, from start to stop), which lets a restarted keeper adopt it.</summary>
+/// <param name="Trace">The resource's main process. Null before the start, and for resource types that track no process.</param>
+/// <param name="Group">The directory of the <see cref="ControlGroup"/> that contains its processes, or null if cgroups are unavailable.</param>
+/// <param name="Exclusive">Whether the resource must never run on two nodes at once. Null means unspecified and is treated as true.</param>
 internal sealed record HoldRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, ProcessKey? Trace, string? Group = null, bool? Exclusive = null)
 {
-    /// <summary>See <see cref="Resources.StopAttempt.RanBeforeStart"/>.</summary>
+    /// <summary>Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool RanBeforeStart { get; init; }
 }
 
-/// <summary>The state file: what is held, for the case that this keeper ends before it.</summary>
-/// <param name="Boot">Processes of an earlier boot are gone, and others have their numbers.</param>
-/// <param name="Breaks">Of the lease page: whoever finds another number there knows that the lease was over meanwhile.</param>
+/// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
+/// <param name="Boot">The kernel's boot ID. Records from an earlier boot are invalid: their processes are gone and the PIDs were reused.</param>
+/// <param name="Breaks">The lease expiry count that the holds belong to. If the lease page shows another count, the lease has expired since.</param>
 internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldRecord> Holds)
 {
-    /// <summary>Names this boot of the machine.</summary>
+    /// <summary>The kernel's ID of the current boot.</summary>
     public static string ThisBoot { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
-    /// <summary>What is held now. A keeper may end between the end of a lease and that of what it covered: the next one must not take that for something that runs by the lease of now.</summary>
-    /// <param name="held">With the number of breaks that had been answered when it was started.</param>
-    /// <param name="answered">The number of now.</param>
+    /// <summary>Creates the file contents for the currently held resources.</summary>
+    /// <remarks>The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count, so that the next keeper does not treat those resources as covered by the current lease.</remarks>
+    /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started.</param>
+    /// <param name="answered">The number of lease expiries that the keeper has handled so far.</param>
     public static HoldFile Of(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long answered) =>
         new(ThisBoot, held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running).Select(static each => each.Breaks).Append(answered).Min(), [.. held.Select(static each => each.Record)]);
 
-    /// <summary>What an earlier keeper of this boot left; empty when there was none.</summary>
-    /// <exception cref="StartException">74: the file cannot be read or understood.</exception>
+    /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
+    /// <exception cref="StartException">The file cannot be read or parsed (exit code 74).</exception>
     public static HoldFile Read(string path)
     {
         try
@@ -41,12 +42,12 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new StartException(ExitCode.InputOutput, $"membership-keeper: what an earlier keeper held cannot be read from {path}: {e.Message}. "
-                + "End what still runs of it (its processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
+            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
+                + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
         }
     }
 
-    /// <summary>Replaces the file as a whole. Not synced: after a crash of the machine nothing of it is true.</summary>
+    /// <summary>Replaces the file atomically. There is no fsync, because the contents are obsolete after a host crash.</summary>
     public void Write(string path)
     {
         var temporary = path + ".new";

@@ -3,16 +3,16 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <content>How a resource is while it is held, as its checks say.</content>
+/// <content>Health checks of a running resource, and reporting of its degraded states.</content>
 internal sealed partial class Holding
 {
-    /// <summary>Until the first success a check is repeated more often.</summary>
+    /// <summary>The shorter health check interval that applies until the first check succeeds.</summary>
     private static readonly TimeSpan FirstCheckInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>What is over sooner than this is not told.</summary>
+    /// <summary>A degraded state is reported to the daemon only if it lasts at least this long.</summary>
     private static readonly TimeSpan ToldAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Reasons may have times and numbers in them: another one for the same trouble is told no sooner than this.</summary>
+    /// <summary>The minimum interval between reports of the same kind of problem. The reason text may change each time, because it can contain times and counters.</summary>
     private static readonly TimeSpan ToldAgainAfter = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _stuck = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,10 +21,10 @@ internal sealed partial class Holding
     /// <summary>Completes when a stop has failed for the first time. The stop is retried after that.</summary>
     public Task Stuck => _stuck.Task;
 
-    /// <summary>What is wrong with it, and a sentence; null: it is as its state says.</summary>
+    /// <summary>The kind and description of the resource's current problem, or null if it has none.</summary>
     public (HeldTrouble Kind, string Reason)? Trouble { get; private set; }
 
-    /// <summary>Returns why it did not come to work; null: it works.</summary>
+    /// <summary>Repeats the health check after a start until it succeeds. Returns null on success, otherwise the reason for the failure.</summary>
     private async Task<string?> FirstCheckAsync(CancellationToken cancellationToken)
     {
         if (_resource.CheckInterval is not { } interval) return null;
@@ -32,14 +32,14 @@ internal sealed partial class Holding
         while (await _resource.CheckAsync(cancellationToken) is { Health: not Health.Works } wrong)
         {
             if (wrong.Health == Health.HasEnded) return wrong.Said;
-            if (TimeProvider.System.GetElapsedTime(started) > _resource.StartLimit) return $"did not begin to work within {_resource.StartLimit.TotalSeconds} s: {wrong.Said}";
+            if (TimeProvider.System.GetElapsedTime(started) > _resource.StartLimit) return $"did not become healthy within {_resource.StartLimit.TotalSeconds} s: {wrong.Said}";
             await Task.Delay(interval < FirstCheckInterval ? interval : FirstCheckInterval, cancellationToken);
         }
 
         return null;
     }
 
-    /// <summary>Asks until there is an answer. Null: it works; else what is wrong.</summary>
+    /// <summary>Repeats the health check until its result is conclusive. Returns null if the resource is healthy, otherwise the reason.</summary>
     private async Task<string?> AskAsync(CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -49,14 +49,14 @@ internal sealed partial class Holding
             var lasted = TimeProvider.System.GetElapsedTime(began);
             if (finding.Health == Health.Works)
             {
-                if (Trouble is not null) Become(HeldState.Running, "runs");
+                if (Trouble is not null) Become(HeldState.Running, "is running");
                 return null;
             }
 
             var isOver = finding.Health switch
             {
                 Health.IsSilent => Silence.IsAnswer(questions, lasted, finding.IsAlive),
-                Health.Changes => lasted >= _resource.StartLimit + StopTimeout,   // as a restart by hand may take
+                Health.Changes => lasted >= _resource.StartLimit + StopTimeout,   // A manual restart may take this long.
                 _ => true,
             };
             if (isOver) return finding.Said;

@@ -4,19 +4,19 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>Why a resource ends.</summary>
-/// <param name="Reason">A sentence for the operator.</param>
-/// <param name="Failed">Nobody had asked for it.</param>
-/// <param name="Limit">How long it may take to stop before it is forced to.</param>
+/// <summary>Describes why a resource is being stopped and how long the stop may take.</summary>
+/// <param name="Reason">The explanation shown to the operator.</param>
+/// <param name="Failed">True if the stop was not requested.</param>
+/// <param name="Limit">The time allowed for a graceful stop before the resource is killed.</param>
 internal sealed record Ending(string Reason, bool Failed, bool LeaseEnded, TimeSpan Limit);
 
-/// <summary>The life of one start: from the command to the moment when nothing of it is left.</summary>
+/// <summary>Supervises one hold (one run of a resource): starts the resource, monitors it, and stops it until nothing of it remains.</summary>
 internal sealed partial class Holding
 {
-    /// <summary>What is left of a resource that ended by itself may take this long to end.</summary>
+    /// <summary>The stop timeout for the leftover processes of a resource that exited on its own.</summary>
     private static readonly TimeSpan RemainsLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>What has not ended so long after it was killed waits for a disk or the like, and may do so for ever.</summary>
+    /// <summary>A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.</summary>
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan StopAgain = TimeSpan.FromSeconds(1);
@@ -26,65 +26,65 @@ internal sealed partial class Holding
     private readonly Action<Holding> _changed;
     private readonly TaskCompletionSource<Ending> _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="breaks">How many breaks of the lease had been answered when it was started.</param>
-    /// <param name="changed">Called after each change of its state, by one thread at a time.</param>
+    /// <param name="breaks">The number of lease expiries that the keeper had handled when the resource was started.</param>
+    /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
     public Holding(HoldRecord record, long breaks, IResource resource, Action<Holding> changed) => (Record, Breaks, _resource, _changed) = (record, breaks, resource, changed);
 
-    /// <summary>How many breaks of the lease had been answered when it was started.</summary>
+    /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
     public long Breaks { get; }
 
-    /// <summary>What a later keeper must know.</summary>
+    /// <summary>The state to persist, so that a restarted keeper can adopt the resource.</summary>
     public HoldRecord Record { get; private set; }
 
-    /// <summary>A sentence for the operator about its state.</summary>
-    public string Reason { get; private set; } = "is being started";
+    /// <summary>A description of the resource's current state for the operator.</summary>
+    public string Reason { get; private set; } = "is starting";
 
-    /// <summary>It ended because the lease was over.</summary>
+    /// <summary>Whether the resource was stopped because the lease expired.</summary>
     public bool LeaseEnded { get; private set; }
 
-    /// <summary>The machine has what it needs, as far as that can be seen without a start. May take long, as a disk may.</summary>
+    /// <summary>Whether the node meets the resource's prerequisites, as far as that can be checked without starting it. May block on disk I/O.</summary>
     public bool IsPossible => _resource.IsPossible;
 
-    /// <summary>The machine had not when it failed.</summary>
+    /// <summary>Whether a prerequisite was missing on this node when the resource failed.</summary>
     public bool LacksMeans { get; private set; }
 
-    /// <summary>What gets in its way now, though it runs; null: nothing.</summary>
+    /// <summary>A warning that another host claims the running resource's address, or null if there is no conflict.</summary>
     public SeenRemark? Remark => _resource.Rival is { } rival ? new SeenRemark(Record.Name, "claimed", rival, "") : null;
 
-    /// <summary>Something of it may be on the machine.</summary>
+    /// <summary>Whether any part of the resource may still be active on this node.</summary>
     public bool IsHeld => Record.State is not (HeldState.Stopped or HeldState.Failed);
 
-    /// <summary>Completes when nothing of it is left.</summary>
+    /// <summary>Completes when the resource has stopped completely.</summary>
     public Task Life { get; private set; } = Task.CompletedTask;
 
     private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(Record.StopTimeoutMs);
 
-    /// <summary>Asks it to stop; the first reason counts.</summary>
-    /// <param name="reason">A sentence.</param>
-    /// <param name="within">Milliseconds until it is killed; null: as at its start.</param>
+    /// <summary>Requests a stop. If several stops are requested, the first reason is kept.</summary>
+    /// <param name="reason">The explanation shown to the operator.</param>
+    /// <param name="within">The stop timeout in milliseconds, or null to use the one from the start command.</param>
     public void Stop(string reason, long? within = null) =>
         _asked.TrySetResult(new Ending(reason, Failed: false, LeaseEnded: false, within is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, Holdings.StopTimeoutMsMax)) : StopTimeout));
 
-    /// <summary>The lease is over: forces the end at once, from whatever state.</summary>
+    /// <summary>Forces the resource to stop immediately, in any state, because the lease has expired.</summary>
     public void LetGo()
     {
-        _asked.TrySetResult(new Ending("was let go: this node's lease ended", Failed: true, LeaseEnded: true, TimeSpan.Zero));
+        _asked.TrySetResult(new Ending("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
         _resource.LetGo();
     }
 
-    /// <summary>Tells the network again that it is here, unless it is to stop.</summary>
+    /// <summary>Announces the resource's address on the network again, unless a stop has been requested.</summary>
     public void Announce()
     {
         if (!_asked.Task.IsCompleted) _resource.Announce();
     }
 
-    /// <summary>Begins its life and returns at once.</summary>
-    /// <param name="predecessors">Complete when nothing else runs under its name.</param>
-    /// <param name="isAdopted">An earlier keeper has started it.</param>
+    /// <summary>Starts supervising the resource in the background and returns immediately.</summary>
+    /// <param name="predecessors">Completes when all earlier holds of the same resource have stopped.</param>
+    /// <param name="isAdopted">True if a previous keeper process started the resource.</param>
     public void Begin(Task predecessors, bool isAdopted)
     {
         Life = Task.Run(() => LiveAsync(predecessors, isAdopted));
-        Life.StopOnFailure($"supervising {Record.Name}");   // nobody would stop the resource, or report that it has stopped
+        Life.StopOnFailure($"supervising {Record.Name}");   // Fatal: nothing else would stop the resource or report its stop.
     }
 
     private async Task LiveAsync(Task predecessors, bool isAdopted)
@@ -99,16 +99,16 @@ internal sealed partial class Holding
         if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync();
     }
 
-    /// <summary>True: something is missing. A disk that hangs is as good as none.</summary>
+    /// <summary>Returns true if a prerequisite of the resource is missing. A disk that hangs counts as missing.</summary>
     private async Task<bool> LacksNowAsync()
     {
         var looking = Task.Run(() => _resource.IsPossible);
-        looking.LogOnFailure($"checking what {Record.Name} needs");
+        looking.LogOnFailure($"checking the prerequisites of {Record.Name}");
         await Task.WhenAny(looking, Task.Delay(LookMax));
         return !looking.IsCompletedSuccessfully || !await looking;
     }
 
-    /// <summary>Whoever says that nothing is left must know it: what fails is tried again.</summary>
+    /// <summary>Stops the resource, retrying until that succeeds. The keeper must never report a stop that it has not confirmed.</summary>
     private async Task StopAsync(Ending ending)
     {
         while (true)
@@ -117,13 +117,13 @@ internal sealed partial class Holding
             {
                 var stopping = _resource.StopAsync(ending.Limit);
                 if (ending is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ToldAfter)) != stopping && Trouble is null) Ail(HeldTrouble.Stopping, ending.Reason);
-                if (await Task.WhenAny(stopping, Task.Delay(ending.Limit + StuckAfter)) != stopping) Ail(HeldTrouble.Stuck, "does not end, though it was killed");
+                if (await Task.WhenAny(stopping, Task.Delay(ending.Limit + StuckAfter)) != stopping) Ail(HeldTrouble.Stuck, "is still running after being killed");
                 await stopping;
                 return;
             }
             catch (Exception e)
             {
-                Reason = $"{ending.Reason}; it cannot be stopped yet: {e.Message}";
+                Reason = $"{ending.Reason}; the stop failed and is being retried: {e.Message}";
                 Ail(HeldTrouble.Stuck, ending.Failed ? $"{e.Message}; {ending.Reason}" : e.Message);
                 await Task.Delay(StopAgain);
             }
@@ -143,7 +143,7 @@ internal sealed partial class Holding
             : new Ending(failure, Failed: true, LeaseEnded: false, StopTimeout);
     }
 
-    /// <summary>Starts it and checks it until something is wrong; returns what.</summary>
+    /// <summary>Starts or adopts the resource and runs its health checks until it fails. Returns the reason for the failure.</summary>
     private async Task<string> WorkAsync(bool isAdopted, CancellationToken cancellationToken)
     {
         try
@@ -153,11 +153,11 @@ internal sealed partial class Holding
             Record = Record with { Trace = _resource.Trace, RanBeforeStart = _resource.RanBeforeStart };
             if (Record.State is HeldState.Starting && _resource.CheckInterval is not null)
             {
-                Become(HeldState.Starting, "was started; its check has not succeeded yet");
+                Become(HeldState.Starting, "was started; waiting for its first successful health check");
                 if (await FirstCheckAsync(cancellationToken) is { } never) return never;
             }
 
-            Become(HeldState.Running, "runs");
+            Become(HeldState.Running, "is running");
             while (true)
             {
                 await _resource.RestAsync(_resource.CheckInterval ?? Timeout.InfiniteTimeSpan, cancellationToken);
@@ -174,8 +174,8 @@ internal sealed partial class Holding
         }
         catch (Exception e)
         {
-            // One resource fails, the others go on.
-            return $"failed by a mistake in the keeper; please report it: {e}";
+            // An unexpected exception fails only this resource. The others keep running.
+            return $"failed because of an internal error in the keeper; please report it: {e}";
         }
     }
 

@@ -2,31 +2,31 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <content>What has failed here, and when it may be tried again.</content>
+/// <content>Tracks resources that failed on this node and decides when they may be retried.</content>
 internal sealed partial class Holdings
 {
-    /// <summary>Between two looks for what a resource lacks.</summary>
+    /// <summary>The interval between checks for a failed resource's missing prerequisite.</summary>
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(250);
 
     private readonly RestartBackoff _restarts = new(TimeProvider.System);
 
-    /// <param name="lacks">The machine did not have what it needs.</param>
-    /// <param name="isPossible">Looks whether it has. May take long, as a disk may.</param>
+    /// <param name="lacks">True if the resource failed because a prerequisite was missing on this node.</param>
+    /// <param name="isPossible">Checks whether the prerequisites are met. May block on disk I/O.</param>
     private void NoteFailure(KeptResource ended, bool lacks, Func<bool> isPossible)
     {
         if (ended.LeaseEnded) return;
         if (lacks)
         {
-            // A pause would not help it: it goes to another node at once, and is tried here when this one has what it lacks.
+            // A restart delay would not help. The resource fails over immediately and is retried here once the prerequisite is back.
             _restarts.Reset(ended.Name);
-            AwaitMeansAsync(ended, isPossible).LogOnFailure($"waiting for what {ended.Name} lacks");
+            AwaitMeansAsync(ended, isPossible).LogOnFailure($"waiting for the prerequisites of {ended.Name}");
             return;
         }
 
         _restarts.Failed(ended.Name);
     }
 
-    /// <summary>Tells the daemon when this machine has again what a resource lacked, unless that was started here again meanwhile.</summary>
+    /// <summary>Notifies the daemon when a failed resource's missing prerequisite is back, unless the resource was started here again in the meantime.</summary>
     private async Task AwaitMeansAsync(KeptResource ended, Func<bool> isPossible)
     {
         bool IsLast()
@@ -39,7 +39,7 @@ internal sealed partial class Holdings
         lock (_gate)
         {
             if (_ended.GetValueOrDefault(ended.Name) != ended || !_isVersioned) return;
-            log.Say($"{ended.Name}: this machine has what it lacked");
+            log.Say($"{ended.Name}: the missing prerequisite is available again on this node");
             Tell(new KeeperEvent.Possible(ended.Name, ended.Hold));
         }
     }

@@ -2,15 +2,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <content>What runs or gets in the way on this machine, beside what is held.</content>
+/// <content>Scans this node for resources that run outside the cluster's control, and for conflicts with held resources.</content>
 internal sealed partial class Holdings
 {
     private readonly List<KeeperCommand.Seek> _sought = [];
-    private KeeperEvent.Seen? _seen;   // the last answer to this daemon, without what is held
+    private KeeperEvent.Seen? _seen;   // The latest scan result for this daemon, without the warnings of held resources.
     private Task _looking = Task.CompletedTask;
     private Task _telling = Task.CompletedTask;
 
-    /// <summary>This keeper ends for good, and nothing is left to it.</summary>
+    /// <summary>Removes the keeper's systemd drop-ins. Called on a permanent shutdown, after the resources have been handed over.</summary>
     public async Task LeaveSystemdAsync()
     {
         await _looking;
@@ -24,7 +24,7 @@ internal sealed partial class Holdings
         _sought.Clear();
         if (!_looking.IsCompleted) return;
         _looking = Task.Run(() => LookAsync(number, all));
-        _looking.LogOnFailure("the search for unmanaged resources");
+        _looking.LogOnFailure("the scan for unmanaged resources");
     }
 
     private async Task LookAsync(ulong number, KeeperCommand.Seek[] all)
@@ -36,23 +36,23 @@ internal sealed partial class Holdings
             var (seen, remarks) = await lookout.LookAsync([.. sought.Select(static each => each.Resource)], held);
             lock (_gate)
             {
-                // What was started or stopped meanwhile may have been seen before, or during that.
+                // Skip resources that were started or stopped during the scan: it may have seen the keeper's own instance.
                 var names = sought.Where(each => seen.Contains(each.Resource.Name) && !IsHere(each.Resource.Name) && _latest.GetValueOrDefault(each.Resource.Name) == each.Latest).Select(static each => each.Resource.Name);
                 _seen = new KeeperEvent.Seen(number, [.. names], remarks);
                 TellSeen();
             }
 
-            if (!_telling.IsCompleted) return;   // systemd takes its time; the next look tells it what this one does not
+            if (!_telling.IsCompleted) return;   // The previous systemd update is still running. The next scan catches up.
             _telling = Task.Run(() => lookout.TellSystemdAsync([.. all, .. held]));
             _telling.LogOnFailure("updating the systemd drop-ins");
         }
         catch (ResourceException e)
         {
-            log.Say($"cannot look what runs here beside the cluster: {e.Message}");
+            log.Say($"cannot scan for unmanaged resources: {e.Message}");
         }
     }
 
-    /// <summary>Clients are led astray from now on, so that the daemon hears of it before it has the next look taken.</summary>
+    /// <summary>Reports an address conflict immediately, without waiting for the next scan, because client traffic is already being misdirected.</summary>
     private void TellRivals()
     {
         lock (_gate) TellSeen();
@@ -60,7 +60,7 @@ internal sealed partial class Holdings
 
     private void TellSeen()
     {
-        if (_seen is { } seen) Tell(seen with { Names = [.. seen.Names.Where(name => !IsHere(name))], Remarks = [.. seen.Remarks!, .. _held.Select(static holding => holding.Remark).OfType<SeenRemark>()] });   // it has some
+        if (_seen is { } seen) Tell(seen with { Names = [.. seen.Names.Where(name => !IsHere(name))], Remarks = [.. seen.Remarks!, .. _held.Select(static holding => holding.Remark).OfType<SeenRemark>()] });   // This keeper always sets Remarks.
     }
 
     private ulong LatestOf(string name)

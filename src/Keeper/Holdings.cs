@@ -7,8 +7,8 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>All that this keeper holds. Obeys the daemon that said hello last, tells it what happens, and remembers it for the next keeper.</summary>
-/// <remarks>Thread-safe. <see cref="LetGo"/> takes no lock, because the disk may be slow under it.</remarks>
+/// <summary>The set of resources that this keeper holds. Executes the commands of the active daemon (the last to send hello), reports state changes to it, and persists the state for the next keeper.</summary>
+/// <remarks>Thread-safe. <see cref="LetGo"/> does not take the lock, because the lock is held during disk writes, which can be slow.</remarks>
 internal sealed partial class Holdings(string stateFile, LeaseWatch lease, ResourceTypes types, Lookout lookout, MachineGuard guard, KeeperLog log)
 {
     private const string GroupKind = "membership-";
@@ -17,23 +17,23 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
 
     private readonly Lock _gate = new();
 
-    /// <summary>How the last start of each name ended, while nothing is held under that name.</summary>
+    /// <summary>The final state of the last hold of each resource that is not currently held, by resource name.</summary>
     private readonly Dictionary<string, KeptResource> _ended = [];
 
-    /// <summary>Hold of the last start of each name, as long as the name is known.</summary>
+    /// <summary>The ID of the most recent hold of each known resource, by resource name.</summary>
     private readonly Dictionary<string, ulong> _latest = [];
 
-    private ImmutableArray<Holding> _held = [];   // replaced as a whole, so that it can be read without the lock
-    private volatile bool _isAdopting = true;   // what an earlier keeper held is not in it yet
+    private ImmutableArray<Holding> _held = [];   // Immutable, so it can be read without the lock.
+    private volatile bool _isAdopting = true;   // True until the previous keeper's resources are in _held.
     private ChannelWriter<KeeperEvent>? _daemon;
-    private bool _isVersioned;   // that daemon is new enough for all that came after the first release
-    private TaskCompletionSource? _left;   // there from the moment on in which this keeper is to end for good
+    private bool _isVersioned;   // The daemon sent a version, so it understands events added after the first release.
+    private TaskCompletionSource? _left;   // Non-null once a permanent shutdown has begun.
 
-    /// <summary>Nothing of any start is left.</summary>
+    /// <summary>Whether every resource has stopped completely.</summary>
     public bool IsEmpty => _held.IsEmpty;
 
-    /// <summary>Goes on with what an earlier keeper held. Returns when all that the lease no longer covers is gone or stuck.</summary>
-    /// <exception cref="StartException">It held something that this version does not understand.</exception>
+    /// <summary>Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.</summary>
+    /// <exception cref="StartException">The previous keeper held a resource that this version does not support.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
         ControlGroup.RemoveAbandoned(GroupKind, [.. records.Select(static record => record.Group)]);
@@ -46,18 +46,18 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
             _isAdopting = false;
         }
 
-        foreach (var holding in _held.Where(holding => holding.Record.State is HeldState.Stopping)) holding.Stop("stopped as asked");
+        foreach (var holding in _held.Where(holding => holding.Record.State is HeldState.Stopping)) holding.Stop("stopped on request");
         if (lease.LetGoIfEnded(LetGo)) await Task.WhenAll(_held.Select(static holding => Task.WhenAny(holding.Life, holding.Stuck)));
     }
 
-    /// <summary>Does what a daemon says. Commands of one that has not said hello, or before another did, are rejected.</summary>
-    /// <param name="from">Takes the answers and all later events.</param>
+    /// <summary>Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.</summary>
+    /// <param name="from">The sender's event channel, which receives the responses and all later events.</param>
     public void Obey(KeeperCommand command, ChannelWriter<KeeperEvent> from)
     {
         lock (_gate)
         {
             if (command is KeeperCommand.Hello hello) Greet(hello, from);
-            else if (from != _daemon) from.TryWrite(new KeeperEvent.Rejected("only the daemon that said hello last is obeyed"));
+            else if (from != _daemon) from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
             else if (command is KeeperCommand.Start start) Start(start);
             else if (command is KeeperCommand.Stop stop) Stop(stop);
             else if (command is KeeperCommand.Leave) _left?.TrySetResult();
@@ -68,26 +68,26 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         }
     }
 
-    /// <summary>It is the daemon that said hello last.</summary>
+    /// <summary>Returns whether a connection belongs to the active daemon, the last one to send hello.</summary>
     public bool Obeys(ChannelWriter<KeeperEvent> from)
     {
         lock (_gate) return from == _daemon;
     }
 
-    /// <summary>This keeper is to end for good: the daemon stops what it holds, in its order and so that it starts elsewhere. Returns when nothing is left to be stopped, also because the lease has ended.</summary>
+    /// <summary>Begins a permanent shutdown: asks the daemon to stop the held resources in dependency order, so that they start on other nodes. Completes when nothing remains to be stopped, which lease expiry also achieves.</summary>
     public Task GiveBackAsync()
     {
         lock (_gate)
         {
             _left = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (_isVersioned) Tell(new KeeperEvent.Leaving());
-            var isOrdered = _daemon is null ? !lease.IsUnlimited : _isVersioned;   // without a daemon the lease ends all, unless an operator wants it to go on
+            var isOrdered = _daemon is null ? !lease.IsUnlimited : _isVersioned;   // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
             if (IsEmpty || !isOrdered) _left.SetResult();
             return _left.Task;
         }
     }
 
-    /// <summary>The lease is over: forces the end of everything, at once.</summary>
+    /// <summary>Forces all resources to stop immediately because the lease has expired.</summary>
     public void LetGo()
     {
         foreach (var holding in _held) holding.LetGo();
@@ -97,7 +97,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
     {
         if (daemon != _daemon) _daemon?.TryComplete();
         (_daemon, _isVersioned, _seen) = (daemon, hello.Version is not null, null);
-        log.Say($"node {hello.Node}: its daemon is there (run {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); held: {(IsEmpty ? "nothing" : string.Join(", ", _held.Select(holding => holding.Record.Name)))}");
+        log.Say($"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _held.Select(holding => holding.Record.Name)))}");
         var held = _held.Select(holding => new KeptResource(holding.Record.Name, holding.Record.Hold, holding.Record.State, holding.Reason, holding.LeaseEnded, RecordOf(holding).Exclusive));
         Tell(new KeeperEvent.Holding([.. held, .. _ended.Values], KeeperVersion.Text, guard.ProofMs, Fences: true));
         foreach (var holding in _held) TellTrouble(holding);
@@ -122,14 +122,14 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
 
         if (!IsName(start.Name))
         {
-            Tell(new KeeperEvent.Stopped(start.Name, start.Hold, $"a name has 1 to {NameLengthMax} of a-z, A-Z, 0-9, '-', '_', '.'", Failed: true, LeaseEnded: false));
+            Tell(new KeeperEvent.Stopped(start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.'", Failed: true, LeaseEnded: false));
             return;
         }
 
         _latest[start.Name] = start.Hold;
         var older = _held.Where(holding => holding.Record.Name == start.Name).ToList();
         foreach (var holding in older) holding.Stop("was replaced by a newer start");
-        // What was begun before a break of the lease must go, and is not to be taken for what begins now.
+        // Handle any lease expiry first: resources from the expired lease must stop, and the new hold must not be stopped with them.
         lease.LetGoIfEnded(LetGo);
         if (Refusal(start) is { } refusal)
         {
@@ -139,16 +139,16 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
 
         if (lease.IsOver || (start.Breaks is { } breaks && breaks != lease.Breaks))
         {
-            Refuse(start, "was not started: this node's lease is over", leaseEnded: true);
+            Refuse(start, "was not started because this node's lease has expired", leaseEnded: true);
             return;
         }
 
         Begin(start, older);
     }
 
-    /// <summary>Nothing speaks against it.</summary>
-    /// <param name="start">What was ordered.</param>
-    /// <param name="older">Starts of the same, which end first.</param>
+    /// <summary>Persists and starts a new hold after its start command has passed validation.</summary>
+    /// <param name="start">The daemon's start command.</param>
+    /// <param name="older">Earlier holds of the same resource, which must stop first.</param>
     private void Begin(KeeperCommand.Start start, List<Holding> older)
     {
         var group = ControlGroup.TryMake(GroupKind, start.Hold);
@@ -156,7 +156,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         {
             var record = new HoldRecord(start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path, start.Exclusive);
             var holding = Add(Make(record));
-            // On disk before it begins: the next keeper must find it, whenever this one ends.
+            // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
             if (!TryRemember(out var reason))
             {
                 Remove(holding);
@@ -181,8 +181,8 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
 
     private string? Refusal(KeeperCommand.Start start)
     {
-        if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax) return $"stop_timeout_ms is 0 to {StopTimeoutMsMax}";
-        return _held.Length >= KeeperDirectory.ResourcesMax ? $"this keeper holds {KeeperDirectory.ResourcesMax} resources already" : null;
+        if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax) return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
+        return _held.Length >= KeeperDirectory.ResourcesMax ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources" : null;
     }
 
     private void Refuse(KeeperCommand.Start start, string reason, bool leaseEnded) =>
@@ -191,8 +191,8 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
     private void Stop(KeeperCommand.Stop stop)
     {
         var held = _held.FirstOrDefault(holding => holding.Record.Hold == stop.Hold);
-        if (held is not null) held.Stop("stopped as asked", stop.StopTimeoutMs);
-        else Tell(new KeeperEvent.Stopped(stop.Name, stop.Hold, "nothing of it runs here", Failed: false, LeaseEnded: false));
+        if (held is not null) held.Stop("stopped on request", stop.StopTimeoutMs);
+        else Tell(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
     }
 
     private void Announce()
@@ -200,7 +200,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         foreach (var holding in _held) holding.Announce();
     }
 
-    /// <summary>Only who has asked knows the word.</summary>
+    /// <summary>Sends the watchdog status, but only to the daemon that requested it. Another daemon may not understand the event.</summary>
     private void TellGuarded(KeeperEvent.Guarded answer, ChannelWriter<KeeperEvent> asker)
     {
         lock (_gate)
@@ -219,7 +219,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
             if (holding.Trouble is not null) TellTrouble(holding);
             else if (record.State is HeldState.Running)
             {
-                log.Say($"{record.Name}: runs");
+                log.Say($"{record.Name}: is running");
                 Tell(new KeeperEvent.Running(record.Name, record.Hold));
             }
             else if (!holding.IsHeld) End(new KeptResource(record.Name, record.Hold, record.State, reason, holding.LeaseEnded), holding.LacksMeans, () => holding.IsPossible);
@@ -255,7 +255,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
     private void TellEnd(KeptResource ended) =>
         Tell(new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State is HeldState.Failed, ended.LeaseEnded));
 
-    /// <summary>A daemon that does not read loses its connection; the next one learns from <see cref="KeeperEvent.Holding"/> what it missed.</summary>
+    /// <summary>Queues an event for the daemon. If the queue is full, the connection is closed; after reconnecting, the daemon gets the current state in <see cref="KeeperEvent.Holding"/>.</summary>
     private void Tell(KeeperEvent told)
     {
         if (_daemon is null || _daemon.TryWrite(told)) return;
@@ -271,7 +271,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         }
         catch (ResourceException e)
         {
-            throw new StartException(ExitCode.BadState, $"membership-keeper: an earlier keeper holds {record.Name}, and this version cannot go on with it: {e.Message}. Start the earlier version, or end what runs and remove {stateFile}.");
+            throw new StartException(ExitCode.BadState, $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
         }
     }
 
@@ -309,7 +309,7 @@ internal sealed partial class Holdings(string stateFile, LeaseWatch lease, Resou
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            failure = $"what is held cannot be written to {stateFile}: {e.Message}";
+            failure = $"cannot write the keeper's state file {stateFile}: {e.Message}";
             return false;
         }
     }

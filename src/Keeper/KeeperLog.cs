@@ -3,12 +3,12 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>The keeper's own lines on standard error. Nobody waits for a reader: what does not fit into the queue is lost.</summary>
+/// <summary>Writes the keeper's log to standard error. Logging never blocks: lines are dropped when the queue is full.</summary>
 internal sealed class KeeperLog
 {
     private const int LinesMax = 1000;
 
-    /// <summary>Characters of a line: enough for a mistake of the keeper with all that led to it.</summary>
+    /// <summary>The maximum length of a log line in characters, enough for an exception with its stack trace.</summary>
     private const int LineMax = 8000;
 
     private readonly Channel<string> _lines = Channel.CreateBounded<string>(new BoundedChannelOptions(LinesMax)
@@ -25,10 +25,10 @@ internal sealed class KeeperLog
         _writer.Start();
     }
 
-    /// <summary>One sentence for the operator.</summary>
+    /// <summary>Queues one log message.</summary>
     public void Say(string text) => _lines.Writer.TryWrite(text);
 
-    /// <summary>Gives the last lines a moment to be written.</summary>
+    /// <summary>Closes the log and waits up to one second for queued lines to be written.</summary>
     public void Close()
     {
         _lines.Writer.TryComplete();
@@ -47,7 +47,7 @@ internal sealed class KeeperLog
                 }
                 catch (IOException)
                 {
-                    // The terminal it was started from is gone; the daemon is told everything anyway.
+                    // The terminal that started the keeper is gone. The daemon still receives all events.
                 }
             }
         }

@@ -12,7 +12,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>One run of the keeper: takes its directory, goes on with what is held there, serves, and leaves. The next keeper goes on with what runs, unless systemd wants none.</summary>
+/// <summary>The keeper's main routine: locks the directory, adopts the resources recorded there, serves the daemon, and shuts down. Running resources are left for the next keeper, unless systemd is stopping the unit permanently.</summary>
 internal static class KeeperProcess
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -26,33 +26,33 @@ internal static class KeeperProcess
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleLook = TimeSpan.FromSeconds(1);
 
-    /// <summary>A daemon that does not read is not waited for any longer.</summary>
+    /// <summary>How long the shutdown waits for the daemon to read the last events.</summary>
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the exit code.</summary>
-    /// <param name="watchdogs">By which this machine may be reset.</param>
-    /// <exception cref="StartException">It cannot serve the directory.</exception>
+    /// <summary>Runs the keeper until it shuts down, and returns the process exit code.</summary>
+    /// <param name="watchdogs">Opens the watchdog devices that can reset this host.</param>
+    /// <exception cref="StartException">The keeper cannot use its directory.</exception>
     public static async Task<int> RunAsync(CommandLine line, IWatchdogs watchdogs)
     {
-        // Whoever started this program may have left it descriptors; programs started from here get none.
+        // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
         {
             if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) Posix.KeepFromChildren(descriptor);
         }
 
         var log = new KeeperLog(Console.Error);
-        if (!Posix.TryBecomeSubreaper()) log.Say($"processes that leave their parents may not be found: {Posix.Describe(Posix.Errno)}");
+        if (!Posix.TryBecomeSubreaper()) log.Say($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Posix.Describe(Posix.Errno)}");
         var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var failures = BackgroundTasks.Watch(failure =>
         {
-            var outcome = failure.IsFatal ? "the keeper stops, and the next one takes over what is held" : "the keeper keeps running";
+            var outcome = failure.IsFatal ? "the keeper exits, and the next keeper adopts its resources" : "the keeper keeps running";
             log.Say($"{failure.Work} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
             if (failure.IsFatal) fatal.TrySetResult(ExitCode.Internal);
         });
         try
         {
             Directory.CreateDirectory(line.Directory, OwnerOnly);
-            // Lock and page belong to the process until its very end: threads use them that nobody waits for.
+            // The directory lock and the lease page are never disposed: background threads use them until the process exits.
             var taken = Take(line.Directory);
             var page = LeasePage.Create(KeeperDirectory.Lease(line.Directory));
             var code = await await Task.WhenAny(ServeAsync(line, page, watchdogs, log), fatal.Task);
@@ -61,7 +61,7 @@ internal static class KeeperProcess
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot serve {line.Directory}: {e.Message}");
+            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot use directory {line.Directory}: {e.Message}");
         }
         finally
         {
@@ -81,8 +81,8 @@ internal static class KeeperProcess
 
         using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Leave);
         using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Leave);
-        var manager = ServiceManager.OfThisProcess((state, why) => log.Say($"the service manager does not hear {state}: {why}"));
-        var feeding = FeedWatchdogAsync(manager, end.Token);   // to go on with what is held may take longer than it waits
+        var manager = ServiceManager.OfThisProcess((state, why) => log.Say($"cannot send {state} to systemd: {why}"));
+        var feeding = FeedWatchdogAsync(manager, end.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
         feeding.StopOnFailure("feeding the service manager's watchdog");
         var stateFile = Path.Combine(line.Directory, StateName);
         var earlier = HoldFile.Read(stateFile);
@@ -92,7 +92,7 @@ internal static class KeeperProcess
         var questions = new MachineQuestions(Path.Combine(line.Directory, "watchdog.answer"), children);
         var guard = new MachineGuard(watchdogs, new DescriptorStore(manager, questions.KeptDescriptorsAsync), questions.PausedByAsync, Path.Combine(line.Directory, WatchdogName), log);
         var holdings = new Holdings(stateFile, lease, new ResourceTypes(line.Directory, page, lease, cards, children, log), new Lookout(line.Directory, cards, children, log), guard, log);
-        // What an operator holds without a daemon is for no other node, whoever guards this machine.
+        // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         guard.Start(DescriptorStore.Take(), () => !lease.IsOver, () => !holdings.HasExclusive || lease.IsUnlimited);
         var power = new PowerOrders(line.Directory, lease, children, log);
         await power.EndEarlierAsync();
@@ -100,8 +100,8 @@ internal static class KeeperProcess
         lease.Start(() => !holdings.IsEmpty || power.IsLeased, holdings.LetGo);
 
         using var listener = Listen(KeeperDirectory.Socket(line.Directory), OwnerFile);
-        if (TryListen(KeeperDirectory.Commands(line.Directory), log) is { } commands) new CommandServer(commands, log).Start();   // its thread uses the socket until the process ends
-        log.Say($"serves {line.Directory}");
+        if (TryListen(KeeperDirectory.Commands(line.Directory), log) is { } commands) new CommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
+        log.Say($"listening in {line.Directory}");
         var server = new DaemonServer(listener, holdings, new ProbeRuns(children), power, log);
         var serving = server.RunAsync(end.Token);
         var idle = line.IdleExit ? IdleAsync(() => holdings.IsEmpty && !power.IsLeased && !server.IsConnected, end.Token) : Task.Delay(Timeout.Infinite, end.Token);
@@ -110,7 +110,7 @@ internal static class KeeperProcess
         var isForGood = asked.Task.IsCompleted && await JobAsync(line.Directory, children) == UnitJob.Stop;
         if (isForGood)
         {
-            log.Say("is stopped: what is held starts elsewhere");
+            log.Say("stopping: resources are being handed over to other nodes");
             await holdings.GiveBackAsync();
             await holdings.LeaveSystemdAsync();
         }
@@ -120,11 +120,11 @@ internal static class KeeperProcess
         await end.CancelAsync();
         await Task.WhenAny(serving, Task.Delay(FarewellMax));
         await feeding;
-        log.Say(holdings.IsEmpty ? "ends; nothing is held" : "ends; what is held goes on, and the next keeper takes it over");
+        log.Say(holdings.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 
-    /// <summary>A keeper that is frozen, or has no thread left, is ended by the service manager; the next one takes over what runs.</summary>
+    /// <summary>Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper adopts the resources.</summary>
     private static async Task FeedWatchdogAsync(ServiceManager manager, CancellationToken cancellationToken)
     {
         if (manager.WatchdogPace is not { } pace) return;
@@ -136,11 +136,11 @@ internal static class KeeperProcess
         }
         catch (OperationCanceledException)
         {
-            // The keeper ends.
+            // The keeper is shutting down.
         }
     }
 
-    /// <summary>What systemd wants of this process. Where it cannot be asked, as with a full /run, what runs goes on.</summary>
+    /// <summary>Queries whether systemd is stopping or restarting the keeper. If the query fails (for example, /run is full), resources keep running.</summary>
     private static async Task<UnitJob> JobAsync(string directory, Children children)
     {
         string[] environment = [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}")];
@@ -155,7 +155,7 @@ internal static class KeeperProcess
         }
     }
 
-    /// <summary>The lock of the directory; the kernel releases it with the process.</summary>
+    /// <summary>Takes the exclusive lock on the keeper's directory. The kernel releases it when the process exits.</summary>
     private static FileStream Take(string directory)
     {
         var path = Path.Combine(directory, LockName);
@@ -165,11 +165,11 @@ internal static class KeeperProcess
         }
         catch (IOException e) when (File.Exists(path))
         {
-            throw new StartException(ExitCode.BadState, $"membership-keeper: another keeper serves {directory}: {e.Message}");
+            throw new StartException(ExitCode.BadState, $"membership-keeper: another keeper is already using {directory}: {e.Message}");
         }
     }
 
-    /// <summary>Without it commands under a lock have one guard less.</summary>
+    /// <summary>Opens the socket for <c>mbr lock run</c> commands, or returns null. Without it, those commands lose the keeper as one of their safeguards.</summary>
     private static Socket? TryListen(string path, KeeperLog log)
     {
         try
@@ -178,14 +178,14 @@ internal static class KeeperProcess
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            log.Say($"commands under a lock are not watched over: {path}: {e.Message}");
+            log.Say($"cannot supervise mbr lock run commands: cannot listen on {path}: {e.Message}");
             return null;
         }
     }
 
     private static Socket Listen(string path, UnixFileMode mode)
     {
-        File.Delete(path);   // of a keeper that was killed: the lock says that none is there
+        File.Delete(path);   // Remove a stale socket. The directory lock proves that no other keeper is running.
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));
         File.SetUnixFileMode(path, mode);
@@ -193,7 +193,7 @@ internal static class KeeperProcess
         return listener;
     }
 
-    /// <summary>Returns when nothing has been to do for <see cref="IdleLimit"/>.</summary>
+    /// <summary>Completes when the keeper has been idle for <see cref="IdleLimit"/>.</summary>
     private static async Task IdleAsync(Func<bool> isIdle, CancellationToken cancellationToken)
     {
         var since = TimeProvider.System.GetTimestamp();

@@ -2,41 +2,41 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>Sees the end of the lease, with a thread of its own that waits for nobody.</summary>
-/// <param name="breaks">How many breaks of the lease are known; another number in the page is an end that was slept through.</param>
+/// <summary>Detects expiry of the node's lease, on a dedicated thread that does not depend on any other work.</summary>
+/// <param name="breaks">The number of lease expiries already handled. A different count in the lease page means that an expiry was missed.</param>
 internal sealed class LeaseWatch(LeasePage page, long breaks)
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
 
-    /// <summary>Longest sleep while something is held: an end that was moved nearer is seen after it, and what has not ended is forced again.</summary>
+    /// <summary>The longest sleep while resources are held. It bounds how late a shortened lease is noticed, and sets how often a forced stop is repeated.</summary>
     private const int SleepMillisecondsMax = 100;
 
     private readonly Lock _gate = new();
     private readonly Bell _begun = new();
     private long _breaks = breaks;
 
-    /// <summary>The lease is over, or was: what acts for the daemon without being held hears of it too, from a thread that must not wait.</summary>
+    /// <summary>Raised when the lease is expired or has expired since the last check, for work that depends on the lease but is not a resource (fencing). Handlers must not block.</summary>
     public event Action? Ended;
 
-    /// <summary>How many breaks have been answered.</summary>
+    /// <summary>The number of lease expiries that the keeper has handled.</summary>
     public long Breaks => Volatile.Read(ref _breaks);
 
-    /// <summary>Nothing may be held now.</summary>
+    /// <summary>Whether the lease is currently expired, so that no resource may run.</summary>
     public bool IsOver => LeasePage.Now >= page.Read();
 
-    /// <summary>It lasts until a daemon says otherwise.</summary>
+    /// <summary>Whether the lease is unlimited, which it stays until a daemon writes a new deadline.</summary>
     public bool IsUnlimited => page.Read() == LeasePage.Unlimited;
 
-    /// <summary>It lasts, and is the one that had this many breaks before it.</summary>
-    public bool Lasts(long breaks) => !IsOver && page.Breaks == breaks;   // in this order: the page has a break before the end that follows it
+    /// <summary>Returns whether the lease is valid and has not expired since the page showed the given expiry count.</summary>
+    public bool Lasts(long breaks) => !IsOver && page.Breaks == breaks;   // Order matters: the writer increments the count before it stores the new deadline.
 
-    /// <summary>Lets all go when the lease is over, or has been over since the last call; true when it did.</summary>
-    /// <remarks>Looking and letting go are one step: what is started after a renewal must not fall to a look from before it.</remarks>
+    /// <summary>Force-stops all resources if the lease is expired or has expired since the last call. Returns true if it did.</summary>
+    /// <remarks>The check and the stop happen under one lock. Otherwise a check made before a renewal could stop a resource started after it.</remarks>
     public bool LetGoIfEnded(Action letGo)
     {
         lock (_gate)
         {
-            var isOver = IsOver;   // looked at first: the page has a break before the end that follows it
+            var isOver = IsOver;   // Read first: the writer increments the count before it stores the new deadline.
             var known = page.Breaks;
             if (known == _breaks && !isOver) return false;
             letGo();
@@ -46,12 +46,12 @@ internal sealed class LeaseWatch(LeasePage page, long breaks)
         }
     }
 
-    /// <summary>Something is held from now on.</summary>
+    /// <summary>Wakes the monitor thread because a resource or fencing operation now depends on the lease.</summary>
     public void Wake() => _begun.Ring();
 
-    /// <summary>Begins to watch.</summary>
-    /// <param name="isHolding">False: nothing is held, and the thread sleeps until <see cref="Wake"/>.</param>
-    /// <param name="letGo">Lets all go at once.</param>
+    /// <summary>Starts the monitor thread.</summary>
+    /// <param name="isHolding">Returns whether anything depends on the lease. If not, the thread sleeps until <see cref="Wake"/> is called.</param>
+    /// <param name="letGo">Force-stops all resources immediately.</param>
     public void Start(Func<bool> isHolding, Action letGo) => new Thread(() => Run(isHolding, letGo)) { IsBackground = true, Name = "lease" }.Start();
 
     private void Run(Func<bool> isHolding, Action letGo)
@@ -63,6 +63,6 @@ internal sealed class LeaseWatch(LeasePage page, long breaks)
         }
     }
 
-    /// <summary>Milliseconds until the end, never late by more than one.</summary>
+    /// <summary>Returns how many milliseconds to sleep so that the thread wakes at most 1 ms after the lease expires.</summary>
     private int Rest() => (int)Math.Clamp((page.Read() - LeasePage.Now) / NanosecondsPerMillisecond, 1, SleepMillisecondsMax);
 }

@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Keeper;
 
-/// <summary>The system calls the keeper needs that the base library does not offer.</summary>
-/// <remarks>Structures and numbers are those of 64-bit Linux (x86-64 and arm64 agree on all of them).</remarks>
+/// <summary>Wrappers for the system calls that the keeper needs and .NET does not expose.</summary>
+/// <remarks>Struct layouts and constants are for 64-bit Linux. They are identical on x86-64 and arm64.</remarks>
 internal static unsafe partial class Posix
 {
     public const int SignalKill = 9;
@@ -28,10 +28,10 @@ internal static unsafe partial class Posix
     public const int Enodev = 19;
     public const int Eaddrnotavail = 99;
 
-    /// <summary>Flags of <see cref="SetSpawnFlags"/>: signals as a new program expects them, a session of its own.</summary>
+    /// <summary>Flags for <see cref="SetSpawnFlags"/> that reset signal handlers and the signal mask, and start a new session.</summary>
     public const short SpawnFresh = 0x4 | 0x8 | 0x80;
 
-    /// <summary>More than <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> of any C library takes.</summary>
+    /// <summary>A buffer size large enough for <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> in any C library.</summary>
     public const int OpaqueBytes = 1024;
 
     private const int PrSetChildSubreaper = 36;
@@ -50,12 +50,12 @@ internal static unsafe partial class Posix
     private const int StatusOwnerOffset = 20;
     private const int StatusModeOffset = 28;
     private const int StatusInodeOffset = 32;
-    private const int StatusMajorOffset = 136;   // of the device; the minor one follows
+    private const int StatusMajorOffset = 136;   // stx_dev_major; stx_dev_minor follows it.
     private const uint InodeAsked = 0x100;
     private const uint KindModeAndOwnerAsked = 0x1 | 0x2 | 0x8;
     private const int KindBits = 0xF000;
     private const int OrdinaryFile = 0x8000;
-    private const int OfDescriptor = 0x1000;   // the empty path of statx(2)
+    private const int OfDescriptor = 0x1000;   // AT_EMPTY_PATH: statx(2) examines the descriptor itself.
     private const nint PidfdSendSignal = 424;
     private const nint PidfdOpen = 434;
 
@@ -67,19 +67,19 @@ internal static unsafe partial class Posix
         public short Returned;
     }
 
-    /// <summary>The errno of the last call of this thread.</summary>
+    /// <summary>The errno of the last native call on this thread.</summary>
     public static int Errno => Marshal.GetLastPInvokeError();
 
-    /// <summary>Name and number of an errno, for messages.</summary>
+    /// <summary>Formats an errno as its description and number, for use in messages.</summary>
     public static string Describe(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
 
-    /// <summary>What a descendant leaves behind when it ends comes to this process, not to the first one of the machine.</summary>
+    /// <summary>Makes this process a child subreaper, so that orphaned descendants are reparented to it instead of to PID 1.</summary>
     public static bool TryBecomeSubreaper() => Prctl(PrSetChildSubreaper, 1, 0, 0, 0) == 0;
 
-    /// <summary>No program started from here gets this descriptor.</summary>
+    /// <summary>Marks a file descriptor close-on-exec, so that child processes do not inherit it.</summary>
     public static void KeepFromChildren(int descriptor) => _ = Control(descriptor, SetDescriptorFlags, CloseOnExecFlag);
 
-    /// <summary>Waits until a child has ended and leaves it as it is; 0 when there is no child.</summary>
+    /// <summary>Waits until a child exits and returns its PID without reaping it. Returns 0 if there are no children.</summary>
     public static int WaitForAnyChild()
     {
         var info = stackalloc byte[SignalInfoBytes];
@@ -91,7 +91,7 @@ internal static unsafe partial class Posix
         return *(int*)(info + SignalInfoProcessOffset);
     }
 
-    /// <summary>Removes a child that has ended; its status as of <c>waitpid</c>.</summary>
+    /// <summary>Reaps a child that has exited and returns its <c>waitpid</c> status.</summary>
     public static int Reap(int process)
     {
         int status;
@@ -103,25 +103,25 @@ internal static unsafe partial class Posix
         return status;
     }
 
-    /// <summary>A descriptor that stands for one process, whoever gets its number later; negative when there is none.</summary>
+    /// <summary>Opens a pidfd, which refers to the same process even if its PID is reused. Returns a negative value on failure.</summary>
     public static int OpenProcess(int process) => (int)SystemCall(PidfdOpen, process, 0, 0, 0);
 
-    /// <summary>Sends a signal to the process of <see cref="OpenProcess"/>.</summary>
+    /// <summary>Sends a signal through a pidfd from <see cref="OpenProcess"/>.</summary>
     public static void Signal(int processDescriptor, int signal) => _ = SystemCall(PidfdSendSignal, processDescriptor, signal, 0, 0);
 
-    /// <summary>A netlink socket that hears some groups; negative when there is none.</summary>
+    /// <summary>Opens a netlink socket subscribed to the given multicast groups. Returns a negative value on failure.</summary>
     public static int OpenNetlink(int protocol, int groups)
     {
         var descriptor = Socket(NetlinkFamily, RawSocket | CloseOnExec, protocol);
         if (descriptor < 0) return descriptor;
-        var address = stackalloc int[3] { NetlinkFamily, 0, groups };   // family (and padding), number chosen by the kernel, groups
+        var address = stackalloc int[3] { NetlinkFamily, 0, groups };   // sockaddr_nl: family and padding, port ID (0: assigned by the kernel), groups.
         if (Bind(descriptor, address, 3 * sizeof(int)) == 0) return descriptor;
         _ = Close(descriptor);
         return -1;
     }
 
-    /// <summary>Tells a folder from all others of this machine, in whatever mount namespace they lie, until it is removed.</summary>
-    /// <exception cref="IOException">There is none.</exception>
+    /// <summary>Returns a directory's device and inode numbers as a string. It is unique on this host, across mount namespaces, while the directory exists.</summary>
+    /// <exception cref="IOException">The directory does not exist.</exception>
     public static string Identity(string folder)
     {
         var found = stackalloc byte[StatusBytes];
@@ -129,7 +129,7 @@ internal static unsafe partial class Posix
         return $"{*(uint*)(found + StatusMajorOffset):x}_{*(uint*)(found + StatusMajorOffset + sizeof(uint)):x}_{*(ulong*)(found + StatusInodeOffset):x}";
     }
 
-    /// <summary>Whom an open file belongs to and who else may use it; null: it is no ordinary file.</summary>
+    /// <summary>Returns the owner and permissions of an open file, or null if it is not a regular file.</summary>
     public static (uint Owner, UnixFileMode Mode)? OwnerAndMode(int descriptor)
     {
         var found = stackalloc byte[StatusBytes];
@@ -138,7 +138,7 @@ internal static unsafe partial class Posix
         return (mode & KindBits) == OrdinaryFile ? (*(uint*)(found + StatusOwnerOffset), (UnixFileMode)(mode & ~KindBits)) : null;
     }
 
-    /// <summary>A pipe that no other program gets by itself; false: there can be none now.</summary>
+    /// <summary>Creates a close-on-exec pipe. Returns false on failure.</summary>
     public static bool TryMakePipe(out int reading, out int writing)
     {
         var ends = stackalloc int[2];
@@ -147,7 +147,7 @@ internal static unsafe partial class Posix
         return isMade;
     }
 
-    /// <summary>A pipe takes so many bytes before its writer has to wait, or as many as before where that is not allowed.</summary>
+    /// <summary>Sets a pipe's capacity in bytes. The capacity stays unchanged if the kernel refuses.</summary>
     public static void Widen(int pipe, int bytes) => _ = Control(pipe, SetPipeSize, bytes);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
@@ -213,7 +213,7 @@ internal static unsafe partial class Posix
     [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_addchdir_np", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int AddChangeDirectory(byte* actions, string path);
 
-    /// <summary>The user that this program runs as.</summary>
+    /// <summary>Returns the effective user ID of this process.</summary>
     [LibraryImport("libc", EntryPoint = "geteuid")]
     public static partial uint User();
 

@@ -4,24 +4,24 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
-/// <summary>Runs the commands that speak for this machine, side by side. The daemon cannot: in its sandbox /tmp, home folders and most of the disk are not those of the machine.</summary>
+/// <summary>Runs probes (commands that test whether this node is fit to run a resource) concurrently. The daemon cannot run them, because its sandbox hides the host's /tmp, home directories and most of the file system.</summary>
 internal sealed class ProbeRuns(Children children)
 {
-    /// <summary>At the same time; how one more would end is not known.</summary>
+    /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
     private const int RunsMax = 256;
 
     private const string Nowhere = "/dev/null";
 
-    /// <summary>The program may lie on a disk that does not answer: then its own process waits for that, and nobody else.</summary>
+    /// <summary>A shell wrapper for the probe. If the program is on a hung file system, only the child process blocks, not the keeper.</summary>
     private static readonly string[] Beginning = ["/bin/sh", "-c", "exec \"$@\"", "probe"];
 
     private static readonly string[] Variables = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
 
     private readonly Dictionary<string, Task<bool?>> _running = [];
-    private int _waitedFor;   // without those that have had their time
+    private int _waitedFor;   // The number of running probes, excluding those that timed out.
 
-    /// <summary>Runs one, and answers when it has ended or its time is over.</summary>
-    /// <param name="from">Takes the answer. Who does not read it does not know.</param>
+    /// <summary>Runs a probe and sends its result when it exits or times out.</summary>
+    /// <param name="from">Receives the result. The result is dropped if the channel is full or closed.</param>
     public async Task AnswerAsync(KeeperCommand.Probe probe, ChannelWriter<KeeperEvent> from) =>
         from.TryWrite(new KeeperEvent.Probed(probe.Number, await Run(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
 
@@ -30,7 +30,7 @@ internal sealed class ProbeRuns(Children children)
         var name = string.Join('\0', command);
         lock (_running)
         {
-            // Also one that has had its time and cannot be killed: there is never a second one beside it.
+            // Never run the same command twice at once, even if the first run timed out and cannot be killed.
             if (_running.TryGetValue(name, out var earlier)) return earlier;
             if (Volatile.Read(ref _waitedFor) >= RunsMax) return Task.FromResult<bool?>(null);
             try
@@ -39,12 +39,12 @@ internal sealed class ProbeRuns(Children children)
                 Interlocked.Increment(ref _waitedFor);
                 var outcome = SucceedsAsync(process, ended, limit);
                 _running.Add(name, outcome);
-                ForgetAsync(name, ended).LogOnFailure("waiting for the end of a probe");
+                ForgetAsync(name, ended).LogOnFailure("waiting for a probe to exit");
                 return outcome;
             }
             catch (ResourceException)
             {
-                return Task.FromResult<bool?>(null);   // the machine can start no program now, which says nothing of this one
+                return Task.FromResult<bool?>(null);   // The host cannot spawn processes right now, so the probe's result is unknown.
             }
         }
     }
@@ -68,7 +68,7 @@ internal sealed class ProbeRuns(Children children)
 
     private async Task ForgetAsync(string name, Task ended)
     {
-        await ended.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);   // it is remembered first
+        await ended.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);   // Yield, so that the caller has added the entry before it is removed.
         lock (_running) _running.Remove(name);
     }
 }

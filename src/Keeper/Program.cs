@@ -25,7 +25,7 @@ catch (StartException refused)
 }
 catch (Exception mistake)
 {
-    // Nothing below has an answer to it: say what it is, so that it can be reported, and stop.
-    Console.Error.WriteLine($"membership-keeper: stopped by a mistake in the program; please report it:\n{mistake}");
+    // Last resort for unhandled exceptions: print the exception so that it can be reported, then exit.
+    Console.Error.WriteLine($"membership-keeper: stopped by an internal error; please report it:\n{mistake}");
     return ExitCode.Internal;
 }

@@ -1,4 +1,4 @@
 namespace Membership.Keeper;
 
-/// <summary>A resource cannot do what it was asked for; the message is a sentence for the operator.</summary>
+/// <summary>Thrown when an operation on a resource fails. The message is shown to the operator.</summary>
 internal sealed class ResourceException(string reason) : Exception(reason);

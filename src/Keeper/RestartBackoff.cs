@@ -1,17 +1,17 @@
 namespace Membership.Keeper;
 
 /// <summary>
-/// Delays the restart of a resource that keeps failing, so that its restarts are not used up before anything can change.
+/// Delays the restart of a resource that keeps failing, so that it does not exhaust its restart limit before the cause can clear.
 /// </summary>
-/// <remarks>No pause after the first failure, then 250 ms, doubling up to 2 s. Not thread-safe.</remarks>
+/// <remarks>There is no delay after the first failure. The delay then starts at 250 ms and doubles up to 2 s. Not thread-safe.</remarks>
 internal sealed class RestartBackoff(TimeProvider time)
 {
-    /// <summary>Failures that are further apart are unrelated.</summary>
+    /// <summary>Failures further apart than this are treated as unrelated, which resets the delay.</summary>
     private static readonly TimeSpan RelatedWithin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>By resource name: the current pause, and the timestamp of the last failure.</summary>
+    /// <summary>The current delay and the timestamp of the last failure, by resource name.</summary>
     private readonly Dictionary<string, (TimeSpan Pause, long At)> _failures = [];
 
     /// <summary>Records a failure of the resource.</summary>
@@ -26,7 +26,7 @@ internal sealed class RestartBackoff(TimeProvider time)
     /// <summary>Forgets the resource's failures.</summary>
     public void Reset(string name) => _failures.Remove(name);
 
-    /// <summary>How long the next start of the resource waits.</summary>
+    /// <summary>Returns the delay to apply before the next start of the resource.</summary>
     public TimeSpan PauseBefore(string name) => Recent(name) ?? TimeSpan.Zero;
 
     private TimeSpan? Recent(string name) =>

@@ -1,20 +1,20 @@
 namespace Membership.KeeperContract;
 
-/// <summary>An exception of a task that nobody awaits.</summary>
+/// <summary>An exception thrown by a background task that is not awaited.</summary>
 /// <param name="Work">What the task was doing, as a noun phrase for the log.</param>
-/// <param name="Exception">What it threw.</param>
-/// <param name="IsFatal">The process cannot work correctly without the task and must stop.</param>
+/// <param name="Exception">The exception that the task threw.</param>
+/// <param name="IsFatal">Whether the process must stop because it cannot work correctly without the task.</param>
 public sealed record BackgroundFailure(string Work, Exception Exception, bool IsFatal);
 
-/// <summary>Reports failures of tasks that nobody awaits, or awaits only much later, to the process that runs them.</summary>
-/// <remarks>Process-wide and thread-safe. A cancelled task has not failed.</remarks>
+/// <summary>Reports failures of background tasks that are never awaited, or awaited only much later, to the hosting process.</summary>
+/// <remarks>Process-wide and thread-safe. Cancellation does not count as a failure.</remarks>
 public static class BackgroundTasks
 {
     private static event Action<BackgroundFailure>? Failed;
 
     /// <summary>Calls <paramref name="report"/> for each failure until the result is disposed.</summary>
     /// <param name="report">
-    /// Must not throw or block. As a last resort it also gets the failures of tasks that were collected unobserved.
+    /// The callback, which must not throw or block. As a last resort it also receives unobserved exceptions of garbage-collected tasks.
     /// </param>
     public static IDisposable Watch(Action<BackgroundFailure> report) => new Subscription(report);
 
@@ -22,7 +22,7 @@ public static class BackgroundTasks
     public static void LogOnFailure(this Task task, string work) => Observe(task, work, isFatal: false);
 
     /// <summary>
-    /// Reports a failure of the task as fatal as soon as it happens: a half-alive process is worse than a restarted one.
+    /// Reports a failure of the task as fatal as soon as it happens, because restarting is safer than running partly broken.
     /// </summary>
     public static void StopOnFailure(this Task task, string work) => Observe(task, work, isFatal: true);
 

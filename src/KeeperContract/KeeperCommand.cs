@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Membership.KeeperContract;
 
-/// <summary>What the daemon says to its keeper. On the socket: one JSON object a line, named by its member <c>message</c>.</summary>
+/// <summary>A command from the daemon to its keeper (the privileged resource executor). Each is one line of JSON whose <c>message</c> property names the type.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "message")]
 [JsonDerivedType(typeof(Hello), "hello")]
 [JsonDerivedType(typeof(Start), "start")]
@@ -20,100 +20,100 @@ public abstract record KeeperCommand
     {
     }
 
-    /// <summary>The first line of a connection; answered by <see cref="KeeperEvent.Holding"/>. From now on the keeper obeys this connection alone and closes an older one.</summary>
-    /// <param name="Node">Name of the node, for the keeper's log.</param>
-    /// <param name="Boot">Names this run of the daemon, for the keeper's log.</param>
-    /// <param name="Version">Of the daemon; null: it is older than this member, and knows of no <see cref="KeeperEvent.Leaving"/>.</param>
+    /// <summary>The first command on a connection, answered by <see cref="KeeperEvent.Holding"/>. The keeper then accepts commands only from this connection and closes the previous one.</summary>
+    /// <param name="Node">The node's name, used in the keeper's log.</param>
+    /// <param name="Boot">The daemon's incarnation ID (one run of the daemon), used in the keeper's log.</param>
+    /// <param name="Version">The daemon's version. Null for a daemon that predates this field and does not understand <see cref="KeeperEvent.Leaving"/>.</param>
     public sealed record Hello(string Node, string Boot, string? Version = null) : KeeperCommand;
 
-    /// <summary>Start a resource, after whatever runs under this name with another hold has been stopped.</summary>
+    /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
-    /// Answered by <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The same start again is answered again and starts nothing: a hold that has ended stays ended.
+    /// The response is <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The command is idempotent: repeating it repeats the response, and never restarts a hold that has ended.
     /// </remarks>
-    /// <param name="Name">1 to 64 of a-z, A-Z, 0-9, '-', '_', '.'.</param>
-    /// <param name="Hold">Names this start; never used twice.</param>
-    /// <param name="Type">Which class of the keeper acts, as <c>process</c>.</param>
-    /// <param name="Settings">For that class alone: the text of a JSON object.</param>
-    /// <param name="StopTimeoutMs">How long it may take to stop before it is killed, in milliseconds.</param>
-    /// <param name="Breaks"><see cref="LeasePage.Breaks"/> as the node gave the order: a keeper that was frozen and reads it later may have another lease by then, and another node the resource. Null: an older daemon does not say.</param>
-    /// <param name="Exclusive">It must never run twice: while something of it is left after the lease, a watchdog is not fed. Null: an older daemon does not say, and it counts as true. The same start ordered again changes this and nothing else.</param>
+    /// <param name="Name">The resource name: 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'.</param>
+    /// <param name="Hold">The hold ID, which identifies this run of the resource and is never reused.</param>
+    /// <param name="Type">The resource type, such as <c>process</c>.</param>
+    /// <param name="Settings">The type-specific settings, as the text of a JSON object.</param>
+    /// <param name="StopTimeoutMs">The time in milliseconds that a stop may take before the resource is killed.</param>
+    /// <param name="Breaks">The lease expiry count (<see cref="LeasePage.Breaks"/>) when the command was issued. A frozen keeper may read the command under a later lease, when another node already owns the resource. Null from an older daemon.</param>
+    /// <param name="Exclusive">Whether the resource must never run on two nodes at once. The watchdog is not fed while such a resource outlives the lease. Null, from an older daemon, counts as true. Repeating the command updates only this flag.</param>
     public sealed record Start(string Name, ulong Hold, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, long StopTimeoutMs, long? Breaks = null, bool? Exclusive = null) : KeeperCommand;
 
-    /// <summary>Stop what was started with this hold; answered by <see cref="KeeperEvent.Stopped"/> when nothing of it is left, also when there was nothing.</summary>
-    /// <param name="Name">As in <see cref="Start"/>.</param>
-    /// <param name="Hold">Of that start.</param>
-    /// <param name="StopTimeoutMs">How long it may take: the files may have changed since the start. Null: as was said there.</param>
+    /// <summary>Stops a hold (one run of a resource). The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely, even if it was not running.</summary>
+    /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
+    /// <param name="Hold">The hold ID from the start command.</param>
+    /// <param name="StopTimeoutMs">The stop timeout in milliseconds, because the configuration may have changed since the start. Null to use the start command's value.</param>
     public sealed record Stop(string Name, ulong Hold, long? StopTimeoutMs = null) : KeeperCommand;
 
-    /// <summary>Answer to <see cref="KeeperEvent.Leaving"/>: no further stop comes. What is still held stays as it is, because an operator wants it so.</summary>
+    /// <summary>The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an operator requested that.</summary>
     public sealed record Leave : KeeperCommand;
 
-    /// <summary>The next <see cref="Look"/> is for this resource too.</summary>
-    /// <param name="Name">As in <see cref="Start"/>, like the next two.</param>
+    /// <summary>Adds a resource to the next scan for unmanaged resources (<see cref="Look"/>).</summary>
+    /// <param name="Name">The resource name. The name, type and settings are as in <see cref="Start"/>.</param>
     public sealed record Seek(string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings) : KeeperCommand;
 
-    /// <summary>Look which of the resources that were named since the last look run on this machine though this keeper does not hold them. Answered by <see cref="KeeperEvent.Seen"/>; not at all while an earlier look goes on.</summary>
-    /// <param name="Number">Names this look.</param>
+    /// <summary>Scans for resources that run on this node although the keeper does not hold them, among those added since the last scan. The response is <see cref="KeeperEvent.Seen"/>. There is no response if an earlier scan is still running.</summary>
+    /// <param name="Number">The request ID, which the response repeats.</param>
     public sealed record Look(ulong Number) : KeeperCommand;
 
-    /// <summary>A node that may have had the addresses of this machine is in the view again, or has left it: what is here tells the network so anew. Not for a keeper that says no version.</summary>
+    /// <summary>Announces this node's virtual IPs again, because a node that may have had them has joined or left the view. Sent only to a keeper that reports a version.</summary>
     public sealed record Announce : KeeperCommand;
 
-    /// <summary>Run a command that speaks for this machine; answered by <see cref="KeeperEvent.Probed"/>, in any order. Only for a keeper that says its version.</summary>
-    /// <param name="Number">Names this run.</param>
-    /// <param name="Command">A program by its absolute path, and its arguments.</param>
-    /// <param name="TimeoutMs">After so many milliseconds it has failed and is killed.</param>
+    /// <summary>Runs a probe, a command that tests this node's fitness. The response is <see cref="KeeperEvent.Probed"/>; responses may arrive in any order. Sent only to a keeper that reports a version.</summary>
+    /// <param name="Number">The request ID, which the response repeats.</param>
+    /// <param name="Command">The program's absolute path, followed by its arguments.</param>
+    /// <param name="TimeoutMs">The time in milliseconds after which the probe is killed and counts as failed.</param>
     public sealed record Probe(ulong Number, IReadOnlyList<string> Command, long TimeoutMs) : KeeperCommand;
 
-    /// <summary>Ask the power devices of another machine, or have them switch it; answered by <see cref="KeeperEvent.Powered"/>. Whatever the lease no longer covers is ended, also in the middle of it. Only for a keeper that <see cref="KeeperEvent.Holding.Fences"/>.</summary>
-    /// <param name="Number">Names this order.</param>
-    /// <param name="Node">Name of that machine's node, for the log.</param>
-    /// <param name="Action">What is to be done.</param>
-    /// <param name="Levels">Alternatives, the dearest first. All devices of one level belong together: a machine with two supplies is off when both are.</param>
-    /// <param name="Until">When it is over, on the clock of <see cref="LeasePage.Now"/>: a keeper that was frozen must not switch off a machine that is back since.</param>
-    /// <param name="Breaks"><see cref="LeasePage.Breaks"/> as the node gave the order: a keeper that reads it under a later lease does nothing. Null: an operator asks, and it needs no lease.</param>
-    /// <param name="Hurries">Of a question: somebody waits for that machine. When one level has said "on", those that are slower count no more; else all are heard, so that a device that does not answer is found before it is needed.</param>
+    /// <summary>Queries or switches another node's power through its fence devices (STONITH). The response is <see cref="KeeperEvent.Powered"/>. The operation is aborted, even midway, when the lease expires. Sent only to a keeper that reports <see cref="KeeperEvent.Holding.Fences"/>.</summary>
+    /// <param name="Number">The request ID, which the response repeats.</param>
+    /// <param name="Node">The name of the target node, used in the log.</param>
+    /// <param name="Action">The fencing action to perform.</param>
+    /// <param name="Levels">The alternative fencing levels, most preferred first. All devices of a level act together: a node with two power supplies is off only when both are.</param>
+    /// <param name="Until">The deadline on the <see cref="LeasePage.Now"/> clock. It prevents a keeper that was frozen from fencing a node that has since rejoined.</param>
+    /// <param name="Breaks">The lease expiry count (<see cref="LeasePage.Breaks"/>) when the command was issued. Under a later lease, the keeper does nothing. Null for an operator's request, which needs no lease.</param>
+    /// <param name="Hurries">Whether a status query is urgent because something is waiting for the node. If so, slow levels are ignored once one level reports "on". Otherwise all levels are awaited, so that an unresponsive device is found before it is needed.</param>
     public sealed record Power(ulong Number, string Node, PowerAction Action, IReadOnlyList<IReadOnlyList<PowerDevice>> Levels, long Until, long? Breaks = null, bool Hurries = false) : KeeperCommand;
 
-    /// <summary>Arm this watchdog, or the one that is armed no longer; answered by <see cref="KeeperEvent.Guarded"/>, also when that changes later. Only for a keeper that <see cref="KeeperEvent.Holding.Fences"/>.</summary>
-    /// <param name="Device">Its path; null: none.</param>
-    /// <param name="IsTrusted">It counts as proof though the kernel alone keeps its time, or the machine can be paused.</param>
+    /// <summary>Arms a watchdog, or disarms the current one. The response is <see cref="KeeperEvent.Guarded"/>, which is sent again if the status changes. Sent only to a keeper that reports <see cref="KeeperEvent.Holding.Fences"/>.</summary>
+    /// <param name="Device">The watchdog's device path, or null to disarm.</param>
+    /// <param name="IsTrusted">Whether to rely on the watchdog for self-fencing even if it is a software timer or the host can be paused.</param>
     public sealed record Guard(string? Device, bool IsTrusted) : KeeperCommand;
 }
 
-/// <summary>What becomes of the power of a machine.</summary>
+/// <summary>The action that a fencing operation performs on a node's power.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PowerAction>))]
 public enum PowerAction
 {
-    /// <summary>Nothing: it is only asked for.</summary>
+    /// <summary>Queries the power state without changing it.</summary>
     [JsonStringEnumMemberName("status")]
     Status,
 
-    /// <summary>It is switched off, and asked for its status after that.</summary>
+    /// <summary>Switches the power off, then verifies that with a status query.</summary>
     [JsonStringEnumMemberName("off")]
     Off,
 
-    /// <summary>It is switched on.</summary>
+    /// <summary>Switches the power on.</summary>
     [JsonStringEnumMemberName("on")]
     On,
 }
 
-/// <summary>One device that cuts the power of a machine.</summary>
-/// <param name="Agent">Program that speaks to it, as <c>fence_ipmilan</c>.</param>
-/// <param name="Parameters">By the names that the agent's metadata gives them.</param>
-/// <param name="SecretFile">What the agent is to take as <c>password</c>; null: it needs none.</param>
-/// <param name="TimeoutMs">All that one order does with it takes no longer, in milliseconds: the agent is ended then, and has failed.</param>
+/// <summary>A fence device, such as a BMC or a PDU outlet, that can cut a node's power.</summary>
+/// <param name="Agent">The fence agent that controls the device, such as <c>fence_ipmilan</c>.</param>
+/// <param name="Parameters">The agent's parameters, by the names in its metadata.</param>
+/// <param name="SecretFile">The file that contains the agent's <c>password</c> parameter, or null if it needs none.</param>
+/// <param name="TimeoutMs">The total time in milliseconds that one operation may spend on this device. After that, the agent is killed and has failed.</param>
 public sealed record PowerDevice(string Agent, IReadOnlyDictionary<string, string> Parameters, string? SecretFile, long TimeoutMs)
 {
-    /// <summary>Further parameters whose values the keeper reads from files: the path of each, by parameter name.</summary>
+    /// <summary>Additional parameters whose values the keeper reads from files, as file paths by parameter name.</summary>
     public IReadOnlyDictionary<string, string>? SecretFiles { get; init; }
 
-    /// <summary>Names of those <see cref="Parameters"/> whose values are masked in the agent's output.</summary>
+    /// <summary>The names of the <see cref="Parameters"/> whose values are masked in the agent's output.</summary>
     public IReadOnlyList<string>? SecretParameters { get; init; }
 
-    /// <summary>Names of those <see cref="Parameters"/> that would falsify a status query, and are left out of it.</summary>
+    /// <summary>The names of the <see cref="Parameters"/> that are omitted from status queries, because they would falsify the result.</summary>
     public IReadOnlyList<string>? NotForStatus { get; init; }
 
-    /// <summary>Why the agent must not be run, so that the device's state is always unknown; null for a usable device.</summary>
+    /// <summary>The reason why the agent must not be run, in which case the device's state is always unknown. Null for a usable device.</summary>
     public string? Refusal { get; init; }
 }

@@ -1,26 +1,26 @@
 namespace Membership.KeeperContract;
 
-/// <summary>Where daemon and keeper meet: names inside the keeper's directory, and the limits of what they say.</summary>
+/// <summary>The file names in the keeper's runtime directory, and the limits of the protocol between daemon and keeper.</summary>
 public static class KeeperDirectory
 {
-    /// <summary>Name of the Unix stream socket on which the keeper listens.</summary>
+    /// <summary>The name of the Unix stream socket on which the keeper listens.</summary>
     public const string SocketName = "keeper.sock";
 
-    /// <summary>Name of the shared page.</summary>
+    /// <summary>The name of the memory-mapped lease file.</summary>
     public const string LeaseName = "lease";
 
-    /// <summary>Longest line in either direction, without its line feed. A longer one ends the connection.</summary>
+    /// <summary>The maximum line length in either direction, excluding the line feed. A longer line closes the connection.</summary>
     public const int LineBytesMax = 1 << 20;
 
-    /// <summary>Resources that one keeper holds at most; a further start is refused.</summary>
+    /// <summary>The maximum number of resources that one keeper holds. Further start commands are rejected.</summary>
     public const int ResourcesMax = 1000;
 
-    /// <summary>Path of the socket.</summary>
+    /// <summary>Returns the path of the socket that the daemon connects to.</summary>
     public static string Socket(string directory) => Path.Combine(directory, SocketName);
 
-    /// <summary>Path of the socket that takes commands under a lock from every user, whom the directory itself keeps out.</summary>
+    /// <summary>Returns the path of the socket for <c>mbr lock run</c> commands. It is outside the directory, which ordinary users cannot access.</summary>
     public static string Commands(string directory) => directory + ".commands";
 
-    /// <summary>Path of the shared page.</summary>
+    /// <summary>Returns the path of the memory-mapped lease file.</summary>
     public static string Lease(string directory) => Path.Combine(directory, LeaseName);
 }

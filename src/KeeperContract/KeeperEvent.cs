@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Membership.KeeperContract;
 
-/// <summary>What the keeper says to the daemon. On the socket: one JSON object a line, named by its member <c>message</c>.</summary>
+/// <summary>An event or response from the keeper to the daemon. Each is one line of JSON whose <c>message</c> property names the type.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "message")]
 [JsonDerivedType(typeof(Holding), "holding")]
 [JsonDerivedType(typeof(Running), "running")]
@@ -21,128 +21,128 @@ public abstract record KeeperEvent
     {
     }
 
-    /// <summary>Answer to hello: what is held, and how the last start of each name that is not held ended. Every later event comes after it.</summary>
-    /// <param name="Version">Of the keeper; null: it is older than this member.</param>
-    /// <param name="WatchdogMs">A watchdog is armed that resets this machine so long after its last feed, and that counts as proof; 0: none.</param>
-    /// <param name="Fences">It knows <see cref="KeeperCommand.Power"/> and <see cref="KeeperCommand.Guard"/>.</param>
+    /// <summary>The response to hello, sent before any other event. It lists the held resources, and how the last hold of each other resource ended.</summary>
+    /// <param name="Version">The keeper's version, or null for a keeper that predates this field.</param>
+    /// <param name="WatchdogMs">The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is reliable for self-fencing.</param>
+    /// <param name="Fences">Whether the keeper supports <see cref="KeeperCommand.Power"/> and <see cref="KeeperCommand.Guard"/>.</param>
     public sealed record Holding(IReadOnlyList<KeptResource> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
 
-    /// <summary>The resource runs, and its check succeeded if it has one.</summary>
+    /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
     public sealed record Running(string Name, ulong Hold) : KeeperEvent;
 
-    /// <summary>Nothing of this start is left on the machine.</summary>
-    /// <param name="Reason">A sentence for the operator.</param>
-    /// <param name="Failed">Nobody had asked for it.</param>
-    /// <param name="LeaseEnded">It was let go, or not begun, because the lease was over.</param>
+    /// <summary>Reports that a hold (one run of a resource) has stopped completely on this node.</summary>
+    /// <param name="Reason">The explanation shown to the operator.</param>
+    /// <param name="Failed">True if the stop was not requested.</param>
+    /// <param name="LeaseEnded">True if the resource was stopped, or never started, because the lease had expired.</param>
     public sealed record Stopped(string Name, ulong Hold, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent;
 
-    /// <summary>The keeper is to end for good. It goes on until all that it holds was stopped, so that it can start elsewhere, or the daemon says <see cref="KeeperCommand.Leave"/>.</summary>
+    /// <summary>Reports that the keeper is shutting down permanently. It keeps running until all its resources have been stopped for handover, or until the daemon sends <see cref="KeeperCommand.Leave"/>.</summary>
     public sealed record Leaving : KeeperEvent;
 
-    /// <summary>Answer to <see cref="KeeperCommand.Look"/>. What was started or ended here meanwhile is not in it.</summary>
-    /// <param name="Names">Of resources that run on this machine and that no cluster has started here.</param>
-    /// <param name="Remarks">What else an operator should know of this machine; null: an older keeper does not say.</param>
+    /// <summary>The result of a scan for unmanaged resources (<see cref="KeeperCommand.Look"/>). It omits resources that were started or stopped during the scan.</summary>
+    /// <param name="Names">The resources that run on this node although the cluster did not start them here.</param>
+    /// <param name="Remarks">Warnings for the operator about this node. Null from an older keeper.</param>
     public sealed record Seen(ulong Number, IReadOnlyList<string> Names, IReadOnlyList<SeenRemark>? Remarks = null) : KeeperEvent;
 
-    /// <summary>The resource is held, and does not simply run or end as it should; <see cref="Running"/> or <see cref="Stopped"/> says when that is over. Only for a daemon that says its version.</summary>
-    /// <param name="Reason">A sentence for the operator.</param>
+    /// <summary>Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event clears this. Sent only to a daemon that reports a version.</summary>
+    /// <param name="Reason">The explanation shown to the operator.</param>
     public sealed record Troubled(string Name, ulong Hold, HeldTrouble Trouble, string Reason) : KeeperEvent;
 
-    /// <summary>The last start of this resource failed or ended because the machine lacked something, a cable, an interface or a disk, and it has that again. Only for a daemon that says its version.</summary>
+    /// <summary>Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a daemon that reports a version.</summary>
     public sealed record Possible(string Name, ulong Hold) : KeeperEvent;
 
-    /// <summary>Answer to <see cref="KeeperCommand.Probe"/>.</summary>
-    /// <param name="Succeeded">It ended with exit code 0 in time; null: it could not be run now, and nobody knows.</param>
+    /// <summary>The result of a <see cref="KeeperCommand.Probe"/> command.</summary>
+    /// <param name="Succeeded">Whether the probe exited with code 0 in time. Null if it could not be run, so that the result is unknown.</param>
     public sealed record Probed(ulong Number, bool? Succeeded) : KeeperEvent;
 
-    /// <summary>Answer to <see cref="KeeperCommand.Power"/>.</summary>
-    /// <param name="State">Of the machine, as its devices say after all that was done.</param>
-    /// <param name="Reason">A sentence for the operator: what was done, or who did not answer and why.</param>
-    /// <param name="Silent">Describes the devices that gave no status, or that report "off" although the node is not off; null if there are none.</param>
+    /// <summary>The result of a fencing operation (<see cref="KeeperCommand.Power"/>).</summary>
+    /// <param name="State">The target node's power state, as its fence devices report it after the operation.</param>
+    /// <param name="Reason">The explanation shown to the operator: what was done, or which device did not respond and why.</param>
+    /// <param name="Silent">A description of the faulty devices: those that gave no status, or report "off" although the node is not off. Null if there are none.</param>
     public sealed record Powered(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
 
-    /// <summary>Answer to <see cref="KeeperCommand.Guard"/>.</summary>
-    /// <param name="WatchdogMs">As in <see cref="Holding"/>.</param>
-    /// <param name="Reason">A sentence for the operator: what is armed, or why nothing is, or why it is no proof.</param>
+    /// <summary>The watchdog's status, sent in response to <see cref="KeeperCommand.Guard"/>.</summary>
+    /// <param name="WatchdogMs">The watchdog timeout in milliseconds that other nodes may rely on, or 0, as in <see cref="Holding"/>.</param>
+    /// <param name="Reason">The explanation shown to the operator: which watchdog is armed, why none is, or why it is not reliable for self-fencing.</param>
     public sealed record Guarded(long WatchdogMs, string Reason) : KeeperEvent;
 
-    /// <summary>A line was not understood and had no effect.</summary>
-    /// <param name="Reason">What was wrong with it.</param>
+    /// <summary>Reports that a line was rejected and had no effect.</summary>
+    /// <param name="Reason">The reason why the line was rejected.</param>
     public sealed record Rejected(string Reason) : KeeperEvent;
 }
 
-/// <summary>What the devices of a machine say of its power.</summary>
+/// <summary>A node's power state, as reported by its fence devices.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PowerState>))]
 public enum PowerState
 {
-    /// <summary>Nobody can say.</summary>
+    /// <summary>The power state could not be determined.</summary>
     [JsonStringEnumMemberName("unknown")]
     Unknown,
 
-    /// <summary>It has power, or some of its supplies have.</summary>
+    /// <summary>At least one of the node's power supplies is on.</summary>
     [JsonStringEnumMemberName("on")]
     On,
 
-    /// <summary>It has none: all devices of one level say so.</summary>
+    /// <summary>All devices of one fencing level report that the power is off.</summary>
     [JsonStringEnumMemberName("off")]
     Off,
 }
 
-/// <summary>One resource in <see cref="KeeperEvent.Holding"/>.</summary>
-/// <param name="Hold">Of the start that it describes.</param>
-/// <param name="Reason">A sentence for the operator.</param>
-/// <param name="LeaseEnded">It is not held any more because the lease was over.</param>
-/// <param name="Exclusive">As the keeper was told last that it must never run twice; null: an older keeper does not say, or nobody has told this one.</param>
+/// <summary>The state of one resource in the keeper's response to hello (<see cref="KeeperEvent.Holding"/>).</summary>
+/// <param name="Hold">The ID of the hold (run of the resource) that this entry describes.</param>
+/// <param name="Reason">The explanation shown to the operator.</param>
+/// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
+/// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
 public sealed record KeptResource(string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null);
 
-/// <summary>How far a start has come.</summary>
+/// <summary>The lifecycle state of a hold (one run of a resource).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]
 public enum HeldState
 {
-    /// <summary>It waits for its predecessor, is being started, or its check has not succeeded yet.</summary>
+    /// <summary>The resource is waiting for its previous hold to stop, is starting, or has not passed its first health check.</summary>
     [JsonStringEnumMemberName("starting")]
     Starting,
 
     [JsonStringEnumMemberName("running")]
     Running,
 
-    /// <summary>Something of it is still there.</summary>
+    /// <summary>The resource is being stopped, and part of it is still active.</summary>
     [JsonStringEnumMemberName("stopping")]
     Stopping,
 
-    /// <summary>Nothing is left, as asked.</summary>
+    /// <summary>The resource has stopped completely, as requested.</summary>
     [JsonStringEnumMemberName("stopped")]
     Stopped,
 
-    /// <summary>Nothing is left, and nobody had asked for it.</summary>
+    /// <summary>The resource has stopped completely, although no stop was requested.</summary>
     [JsonStringEnumMemberName("failed")]
     Failed,
 }
 
-/// <summary>Something on this machine that gets, or will get, in the way of a resource.</summary>
-/// <param name="Name">Of the resource.</param>
-/// <param name="Kind"><c>starts-by-itself</c>: the machine starts it too; <c>claimed</c>: another machine says that it has the address.</param>
-/// <param name="Text">A sentence for the operator.</param>
-/// <param name="Command">Ends it, typed on this machine; empty: no command does.</param>
+/// <summary>A warning about something on this node that conflicts with a resource, or will do so.</summary>
+/// <param name="Name">The name of the affected resource.</param>
+/// <param name="Kind"><c>starts-by-itself</c> if the host also starts the resource on its own, or <c>claimed</c> if another host claims the address.</param>
+/// <param name="Text">The explanation shown to the operator.</param>
+/// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>
 public sealed record SeenRemark(string Name, string Kind, string Text, string Command);
 
-/// <summary>What is wrong with a resource that is held.</summary>
+/// <summary>The kind of problem that a held resource has.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldTrouble>))]
 public enum HeldTrouble
 {
-    /// <summary>It gives no answer: nobody can say whether it runs.</summary>
+    /// <summary>Status queries get no response, so it is unknown whether the resource is running.</summary>
     [JsonStringEnumMemberName("unknown")]
     Unknown,
 
-    /// <summary>Somebody else is starting it anew.</summary>
+    /// <summary>Something other than the keeper is restarting the resource.</summary>
     [JsonStringEnumMemberName("starting")]
     Starting,
 
-    /// <summary>It has failed, and something of it is still there.</summary>
+    /// <summary>The resource has failed and has not stopped completely yet.</summary>
     [JsonStringEnumMemberName("stopping")]
     Stopping,
 
-    /// <summary>It cannot be stopped. That is tried again and again.</summary>
+    /// <summary>The resource cannot be stopped. The keeper keeps retrying.</summary>
     [JsonStringEnumMemberName("stuck")]
     Stuck,
 }

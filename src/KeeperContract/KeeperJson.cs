@@ -5,16 +5,16 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Membership.KeeperContract;
 
-/// <summary>Lines of the socket from and to their records.</summary>
+/// <summary>Converts keeper commands and events to and from lines of JSON.</summary>
 public static class KeeperJson
 {
-    /// <summary>One line, with its line feed.</summary>
+    /// <summary>Serializes a message as one line of JSON, including the line feed.</summary>
     public static byte[] Line(KeeperCommand command) => Line(command, KeeperJsonContext.Default.KeeperCommand);
 
     /// <inheritdoc cref="Line(KeeperCommand)"/>
     public static byte[] Line(KeeperEvent told) => Line(told, KeeperJsonContext.Default.KeeperEvent);
 
-    /// <summary>Reads one line; <paramref name="error"/> says what is wrong with it.</summary>
+    /// <summary>Parses one line of JSON. On failure, returns false and describes the problem in <paramref name="error"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> line, [NotNullWhen(true)] out KeeperCommand? command, out string error) =>
         TryRead(line, KeeperJsonContext.Default.KeeperCommand, out command, out error);
 
@@ -31,8 +31,8 @@ public static class KeeperJson
         try
         {
             value = JsonSerializer.Deserialize(line, type);
-            if (value is null) error = "null is no message";
-            else if (!KeeperMessageCheck.IsValid(value, line)) (value, error) = (null, "a message has a null item, an unknown enum value or invalid text");
+            if (value is null) error = "expected a message, not null";
+            else if (!KeeperMessageCheck.IsValid(value, line)) (value, error) = (null, "the message contains a null item, an unknown enum value or invalid text");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
@@ -52,13 +52,13 @@ public static class KeeperJson
 [JsonSerializable(typeof(KeeperEvent))]
 internal sealed partial class KeeperJsonContext : JsonSerializerContext;
 
-/// <summary>A string that holds the text of a JSON object stands as that object in the line.</summary>
+/// <summary>Serializes a string that contains a JSON object as that object, instead of as a quoted string.</summary>
 public sealed class JsonTextConverter : JsonConverter<string>
 {
     /// <inheritdoc/>
     public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
-        if (reader.TokenType != JsonTokenType.StartObject) throw new JsonException("an object is expected");
+        if (reader.TokenType != JsonTokenType.StartObject) throw new JsonException("expected a JSON object");
         using var document = JsonDocument.ParseValue(ref reader);
         return document.RootElement.GetRawText();
     }
@@ -66,7 +66,7 @@ public sealed class JsonTextConverter : JsonConverter<string>
     /// <inheritdoc/>
     public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options)
     {
-        // Written anew rather than copied: a line feed between its members would end the line.
+        // Reserialize instead of copying the text: a line feed inside it would end the protocol line.
         using var document = JsonDocument.Parse(value);
         document.RootElement.WriteTo(writer);
     }

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.KeeperContract;
 
-/// <summary>The daemon's side of one connection to its keeper. A lost one stays lost: the caller makes a new one and says hello again.</summary>
-/// <remarks>Any thread may send; one reads.</remarks>
+/// <summary>The daemon's end of one connection to its keeper. It does not reconnect: the caller creates a new connection and sends hello again.</summary>
+/// <remarks>Any thread may send. Only one may read.</remarks>
 public sealed class KeeperLink : IAsyncDisposable
 {
     private readonly NetworkStream _stream;
@@ -12,8 +12,8 @@ public sealed class KeeperLink : IAsyncDisposable
 
     private KeeperLink(Socket socket) => _stream = new NetworkStream(socket, ownsSocket: true);
 
-    /// <summary>Connects to the keeper that serves a directory.</summary>
-    /// <exception cref="SocketException">None listens there.</exception>
+    /// <summary>Connects to the keeper that listens in the given directory.</summary>
+    /// <exception cref="SocketException">No keeper is listening there.</exception>
     public static async Task<KeeperLink> ConnectAsync(string directory, CancellationToken cancellationToken)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -29,14 +29,14 @@ public sealed class KeeperLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends one command; false when the connection is lost (<see cref="ReadAsync"/> ends then, too).</summary>
+    /// <summary>Sends one command. Returns false if the connection is lost, in which case <see cref="ReadAsync"/> ends too.</summary>
     public async ValueTask<bool> SendAsync(KeeperCommand command, CancellationToken cancellationToken)
     {
         var line = KeeperJson.Line(command);
         await _sending.WaitAsync(cancellationToken);
         try
         {
-            // Not to be cancelled: half a line would spoil the next one.
+            // The write is not cancellable, because a partial line would corrupt the next one.
             await _stream.WriteAsync(line, CancellationToken.None);
             return true;
         }
@@ -50,17 +50,17 @@ public sealed class KeeperLink : IAsyncDisposable
         }
     }
 
-    /// <summary>What the keeper says, in order. Ends when the connection is lost, by <see cref="DisposeAsync"/> too. A line of a newer keeper that is not understood here comes as <see cref="KeeperEvent.Rejected"/>.</summary>
+    /// <summary>Reads the keeper's events in order, until the connection is lost or <see cref="DisposeAsync"/> is called. A line that cannot be parsed, such as one from a newer keeper, is returned as <see cref="KeeperEvent.Rejected"/>.</summary>
     public async IAsyncEnumerable<KeeperEvent> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var lines = new LineReader(_stream);
         while (await NextAsync(lines, cancellationToken) is { } line)
         {
-            yield return KeeperJson.TryRead(line.Span, out KeeperEvent? told, out var error) ? Plain(told) : new KeeperEvent.Rejected($"a line of the keeper was not understood: {error}");
+            yield return KeeperJson.TryRead(line.Span, out KeeperEvent? told, out var error) ? Plain(told) : new KeeperEvent.Rejected($"cannot parse a message from the keeper: {error}");
         }
     }
 
-    /// <summary>Reasons have words of programs in them, and an older keeper hands them on as they are.</summary>
+    /// <summary>Sanitizes an event's reason texts. They quote program output, which an older keeper passes on unfiltered.</summary>
     private static KeeperEvent Plain(KeeperEvent told) => told switch
     {
         KeeperEvent.Stopped stopped => stopped with { Reason = OneLine.Of(stopped.Reason) },
@@ -72,7 +72,7 @@ public sealed class KeeperLink : IAsyncDisposable
         _ => told,
     };
 
-    /// <summary>Closes the connection; the keeper keeps what it holds while the lease lasts.</summary>
+    /// <summary>Closes the connection. The keeper keeps its resources running while the lease is valid.</summary>
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
 
     private static async ValueTask<ReadOnlyMemory<byte>?> NextAsync(LineReader lines, CancellationToken cancellationToken)

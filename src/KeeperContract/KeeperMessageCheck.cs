@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Membership.KeeperContract;
 
-/// <summary>Rejects what the JSON deserializer accepts although the types of the messages forbid it.</summary>
+/// <summary>Rejects messages that the JSON deserializer accepts although they violate the declared types.</summary>
 internal static class KeeperMessageCheck
 {
     /// <summary>True when <paramref name="message"/>, which was parsed from <paramref name="line"/>, is safe to act on.</summary>
@@ -18,7 +18,7 @@ internal static class KeeperMessageCheck
     private static bool IsValid(PowerDevice device) =>
         device.Parameters.Values.Concat(device.SecretFiles?.Values ?? []).All(static value => value is not null);
 
-    // Every string is valid Unicode, and no list has a null item. Lists in the settings of a resource are checked when it starts.
+    // Checks that every string is valid Unicode and no list has a null item. Lists in a resource's settings are checked when it starts.
     private static bool HasValidTokens(ReadOnlySpan<byte> line)
     {
         var reader = new Utf8JsonReader(line);
@@ -37,7 +37,7 @@ internal static class KeeperMessageCheck
         }
         catch (InvalidOperationException)
         {
-            return false;   // an unpaired surrogate
+            return false;   // A string contains an unpaired surrogate.
         }
     }
 }

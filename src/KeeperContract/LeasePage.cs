@@ -3,18 +3,21 @@ using System.IO.MemoryMappedFiles;
 
 namespace Membership.KeeperContract;
 
-/// <summary>The page that daemon and keeper share: until when this node may hold what it was told to start.</summary>
+/// <summary>The memory page shared by daemon and keeper that holds the lease deadline: the time until which this node may run its resources.</summary>
 /// <remarks>
-/// Offset 0: CLOCK_MONOTONIC nanoseconds, a little-endian int64. Offset 8: how often the lease had been over before it was renewed, an int64.
-/// Offset 16: the 16 bytes of the kernel's boot id, because the clock begins anew with each boot. Offset 32: the end before this one, an int64; offset 40: not 0 while that one still counts, because the
-/// writer has not looked yet whether it came in time. One process writes, any may read.
+/// Offset 0: the deadline in CLOCK_MONOTONIC nanoseconds, a little-endian int64.
+/// Offset 8: the expiry count, an int64 that counts how often the lease had expired before it was renewed.
+/// Offset 16: the kernel's 16-byte boot ID, because the clock restarts at each boot.
+/// Offset 32: the previous deadline, an int64.
+/// Offset 40: non-zero while the previous deadline still applies, because the writer has not yet verified that the renewal was in time.
+/// One process writes the page, and any process may read it.
 /// </remarks>
 public sealed unsafe class LeasePage : IDisposable
 {
-    /// <summary>Bytes of the file.</summary>
+    /// <summary>The size of the lease file in bytes.</summary>
     public const int PageBytes = 4096;
 
-    /// <summary>A lease without end: no daemon is there, and what is held is to stay as it is, because an operator wants it so.</summary>
+    /// <summary>The deadline of a lease that never expires. Used when an operator wants resources to keep running while no daemon is present.</summary>
     public const long Unlimited = long.MaxValue;
 
     private const int BreaksOffset = 8;
@@ -35,11 +38,11 @@ public sealed unsafe class LeasePage : IDisposable
         _view.SafeMemoryMappedViewHandle.AcquirePointer(ref _page);
     }
 
-    /// <summary>The clock of the page: CLOCK_MONOTONIC in nanoseconds.</summary>
-    public static long Now => Stopwatch.GetTimestamp();   // on Linux that clock and that unit
+    /// <summary>The current time on the lease clock: CLOCK_MONOTONIC in nanoseconds.</summary>
+    public static long Now => Stopwatch.GetTimestamp();   // On Linux, Stopwatch uses exactly that clock and unit.
 
-    /// <summary>Opens the page, or makes one whose lease is over. A page of an earlier boot is over, too.</summary>
-    /// <exception cref="IOException">The file cannot be used.</exception>
+    /// <summary>Opens the lease page, or creates one with an expired lease. A lease from an earlier boot is reset to expired.</summary>
+    /// <exception cref="IOException">The file cannot be created or mapped.</exception>
     public static LeasePage Create(string path)
     {
         var page = Map(path, FileMode.OpenOrCreate);
@@ -51,22 +54,22 @@ public sealed unsafe class LeasePage : IDisposable
         return page;
     }
 
-    /// <summary>Opens a page that exists.</summary>
-    /// <exception cref="IOException">There is none, or it cannot be used.</exception>
+    /// <summary>Opens an existing lease page.</summary>
+    /// <exception cref="IOException">The file does not exist or cannot be mapped.</exception>
     public static LeasePage Open(string path) => Map(path, FileMode.Open);
 
-    /// <summary>How often <see cref="Write"/> came when the lease was already over. Whoever sees another number than before knows of an end that he has slept through.</summary>
+    /// <summary>The number of times <see cref="Write"/> renewed a lease that had already expired. A reader that sees the count change knows that it missed an expiry.</summary>
     public long Breaks => Volatile.Read(ref *(long*)(_page + BreaksOffset));
 
-    /// <summary>Until when this node may hold, on the clock of <see cref="Now"/>.</summary>
+    /// <summary>Returns the lease deadline on the <see cref="Now"/> clock.</summary>
     public long Read()
     {
-        // In this order: while the doubt lasts the new end is there already, and once it is gone a break is counted.
+        // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been counted.
         var until = Volatile.Read(ref *(long*)_page);
         return Volatile.Read(ref *(long*)(_page + DoubtOffset)) == 0 ? until : Math.Min(until, Volatile.Read(ref *(long*)(_page + EarlierOffset)));
     }
 
-    /// <summary>Says until when this node may hold. No system call; always from the same thread.</summary>
+    /// <summary>Sets the lease deadline. Makes no system call, and must always be called from the same thread.</summary>
     public void Write(long until)
     {
         var before = Read();
@@ -75,12 +78,12 @@ public sealed unsafe class LeasePage : IDisposable
         Volatile.Write(ref *(long*)(_page + EarlierOffset), before);
         Volatile.Write(ref *(long*)(_page + DoubtOffset), 1);
         Volatile.Write(ref *(long*)_page, until);
-        // The thread may have been frozen just before the store: until it has looked the earlier end counts.
+        // The thread may have been frozen just before the store. The previous deadline applies until this check has run.
         if (!wasOver && Now >= before) CountBreak();
         Volatile.Write(ref *(long*)(_page + DoubtOffset), 0);
     }
 
-    /// <summary>Unmaps the page; the file stays.</summary>
+    /// <summary>Unmaps the page. The file is not deleted.</summary>
     public void Dispose()
     {
         _view.SafeMemoryMappedViewHandle.ReleasePointer();
@@ -101,7 +104,7 @@ public sealed unsafe class LeasePage : IDisposable
         });
         try
         {
-            // Whoever writes to a mapped page that the disk has no room for is ended by the kernel: all of it gets its room here, or an exception. What is in use stays as it is.
+            // Allocate the page's disk space now, leaving the used bytes unchanged. On a full disk this throws, whereas a later write to the mapping would kill the process.
             if (mode is not FileMode.Open) RandomAccess.Write(file.SafeFileHandle, new byte[PageBytes - UsedBytes], UsedBytes);
             return new LeasePage(file);
         }

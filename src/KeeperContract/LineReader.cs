@@ -1,7 +1,7 @@
 namespace Membership.KeeperContract;
 
-/// <summary>Cuts a stream into lines of at most <see cref="KeeperDirectory.LineBytesMax"/> bytes.</summary>
-/// <remarks>One reader at a time. The buffer grows to the longest line seen.</remarks>
+/// <summary>Splits a stream into lines of at most <see cref="KeeperDirectory.LineBytesMax"/> bytes.</summary>
+/// <remarks>Not thread-safe. The buffer grows to fit the longest line seen.</remarks>
 public sealed class LineReader(Stream stream)
 {
     private const int FirstBufferBytes = 4096;
@@ -10,8 +10,8 @@ public sealed class LineReader(Stream stream)
     private int _start;
     private int _end;
 
-    /// <summary>The next line without its line feed, valid until the next call; null at the end of the stream. What follows the last line feed is no line.</summary>
-    /// <exception cref="InvalidDataException">The line is too long; nothing more can be read.</exception>
+    /// <summary>Returns the next line without its line feed, valid until the next call, or null at the end of the stream. Bytes after the last line feed are discarded.</summary>
+    /// <exception cref="InvalidDataException">The line is too long. The reader cannot be used afterwards.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
         var searched = 0;

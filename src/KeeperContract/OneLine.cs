@@ -3,16 +3,16 @@ using System.Text;
 
 namespace Membership.KeeperContract;
 
-/// <summary>Text of programs and other machines as it may stand in lists, logs and JSON: one line, of limited length, that moves no cursor and hides nothing.</summary>
+/// <summary>Sanitizes text from programs and other nodes for lists, logs and JSON. The result is one line of limited length, without characters that move the cursor or hide text.</summary>
 public static class OneLine
 {
-    /// <summary>Characters of a reason at most.</summary>
+    /// <summary>The maximum length of a reason text in characters.</summary>
     public const int ReasonMax = 1000;
 
-    /// <summary>Characters of what a program said at most, inside of a reason.</summary>
+    /// <summary>The maximum length in characters of program output quoted inside a reason text.</summary>
     public const int WordsMax = 300;
 
-    /// <summary>What is longer ends with "...". Controls, line ends and what changes the direction of text stand as \u{..}.</summary>
+    /// <summary>Truncates long text with "..." and escapes control characters, line breaks and bidirectional formatting characters as \u{..}.</summary>
     public static string Of(string text, int max = ReasonMax)
     {
         if (text.Length <= max && text.All(static letter => letter is >= ' ' and <= '~')) return text;

@@ -4,20 +4,20 @@ using System.Text;
 
 namespace Membership.KeeperContract;
 
-/// <summary>Tells the service manager how this program is, the daemon or its keeper (sd_notify(3)): datagrams of <c>KEY=VALUE</c> lines to the socket it named.</summary>
+/// <summary>Sends status notifications from the daemon or the keeper to systemd (sd_notify(3)), as datagrams of <c>KEY=VALUE</c> lines.</summary>
 public sealed class ServiceManager
 {
-    /// <summary>A manager in a crowded boot is waited for so long when it is told that the daemon serves.</summary>
+    /// <summary>The send timeout for the readiness notification, because systemd can be slow during a busy boot.</summary>
     private const int ReadyMilliseconds = 2000;
 
     private readonly UnixDomainSocketEndPoint? _socket;
     private readonly Action<string, string> _failed;
     private volatile bool _owesReady;
 
-    /// <param name="notifySocket">NOTIFY_SOCKET: a path, <c>@name</c> for an abstract name, or null when nobody listens.</param>
-    /// <param name="watchdogMicroseconds">WATCHDOG_USEC, or null.</param>
-    /// <param name="watchdogProcess">WATCHDOG_PID: whom the watchdog is for, or null: for this process.</param>
-    /// <param name="failed">Told state and cause when a message cannot be sent; the daemon goes on.</param>
+    /// <param name="notifySocket">The value of NOTIFY_SOCKET: a path, <c>@name</c> for an abstract socket, or null if there is no service manager.</param>
+    /// <param name="watchdogMicroseconds">The value of WATCHDOG_USEC, or null.</param>
+    /// <param name="watchdogProcess">The value of WATCHDOG_PID, the process that systemd's watchdog applies to. Null means this process.</param>
+    /// <param name="failed">Called with the notification and the error if sending fails. The process keeps running.</param>
     public ServiceManager(string? notifySocket, string? watchdogMicroseconds, string? watchdogProcess, Action<string, string> failed)
     {
         _failed = failed;
@@ -27,35 +27,35 @@ public sealed class ServiceManager
             WatchdogPace = TimeSpan.FromMicroseconds(interval) / 2;
     }
 
-    /// <summary>The one that started this program, as its environment says.</summary>
-    /// <param name="failed">Told state and cause when a message cannot be sent.</param>
+    /// <summary>Creates an instance for the service manager that started this process, from the environment variables.</summary>
+    /// <param name="failed">Called with the notification and the error if sending fails.</param>
     public static ServiceManager OfThisProcess(Action<string, string> failed) => new(
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), Environment.GetEnvironmentVariable("WATCHDOG_USEC"), Environment.GetEnvironmentVariable("WATCHDOG_PID"), failed);
 
-    /// <summary>One started this program: of a daemon, it starts the keeper too.</summary>
+    /// <summary>Whether a service manager started this process. If it started the daemon, it also starts the keeper.</summary>
     public bool IsThere => _socket is not null;
 
-    /// <summary>How often the watchdog wants to be fed: half its timeout; null when there is none.</summary>
+    /// <summary>The interval at which systemd's watchdog must be fed, which is half its timeout. Null if there is no watchdog.</summary>
     public TimeSpan? WatchdogPace { get; }
 
-    /// <summary>The daemon serves. If even that finds no room, the next message says it too: a manager that never hears it ends the daemon.</summary>
+    /// <summary>Reports that the daemon is ready. If sending fails, the next notification repeats READY=1, because systemd kills a daemon that never reports it.</summary>
     public void Ready(string status)
     {
         _owesReady = true;
         Send($"STATUS={status}", ReadyMilliseconds);
     }
 
-    /// <summary>One line for <c>systemctl status</c>.</summary>
+    /// <summary>Sets the status line that <c>systemctl status</c> shows.</summary>
     public void Status(string status) => Send($"STATUS={status}");
 
-    /// <summary>This program works.</summary>
+    /// <summary>Sends a keep-alive to systemd's watchdog.</summary>
     public void Alive() => Send("WATCHDOG=1");
 
-    /// <summary>The daemon stops.</summary>
+    /// <summary>Reports that the daemon is stopping.</summary>
     public void Stopping() => Send("STOPPING=1\nSTATUS=leaving the cluster");
 
-    /// <summary>For a message with open files, which the caller sends; null: nobody listens.</summary>
-    /// <exception cref="SocketException">The manager cannot be reached.</exception>
+    /// <summary>Connects to the notification socket, so that the caller can send a message with file descriptors. Returns null if there is no service manager.</summary>
+    /// <exception cref="SocketException">The service manager cannot be reached.</exception>
     public Socket? Connect()
     {
         if (_socket is null) return null;
@@ -81,7 +81,7 @@ public sealed class ServiceManager
         {
             using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
             if (patience > 0) socket.SendTimeout = patience;
-            else socket.Blocking = false;   // a full queue must not stop the daemon
+            else socket.Blocking = false;   // A full queue must not block the daemon.
             socket.SendTo(Encoding.UTF8.GetBytes(state), _socket);
             _owesReady = false;
         }

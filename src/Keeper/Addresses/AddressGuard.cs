@@ -3,78 +3,78 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>One guard for all addresses that were given to this machine between the same two breaks of the lease: open until the next one, and never again.</summary>
-/// <remarks>Only <see cref="AddressGuards"/> changes it, from its thread; what the lease says may be asked and told from any.</remarks>
-/// <param name="name">Of its tables.</param>
-/// <param name="breaks">How many breaks of the lease had been answered.</param>
+/// <summary>An nftables guard that lets virtual IPs pass traffic only while the lease is valid. One guard covers all addresses started during the same uninterrupted lease. It closes permanently when that lease expires.</summary>
+/// <remarks>Only the <see cref="AddressGuards"/> thread modifies a guard. Any thread may read the remaining lease or signal its expiry.</remarks>
+/// <param name="name">The name of the guard's nftables tables.</param>
+/// <param name="breaks">The lease expiry count that identifies the lease this guard belongs to.</param>
 internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
     private const int NamesMax = 3;
 
-    /// <summary>Older kernels round a timeout of less than one tick down to 0, which means "never".</summary>
+    /// <summary>The minimum timeout in milliseconds. Older kernels round less than one tick down to 0, which means "never expires".</summary>
     private const int TimeoutMin = 10;
 
-    /// <summary>Only <see cref="LeasePage.Unlimited"/> leaves more than this.</summary>
+    /// <summary>A remaining time above this many milliseconds can only come from <see cref="LeasePage.Unlimited"/>.</summary>
     private const long LimitedMax = LeasePage.Unlimited / NanosecondsPerMillisecond / 2;
 
-    /// <summary>By how many starts each address is wanted: the one that is refused must not take the guard away from the other.</summary>
+    /// <summary>The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.</summary>
     private readonly Dictionary<IPAddress, int> _wanted = [];
     private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private IReadOnlyList<GuardTable> _tables = [];   // that the kernel has
-    private IReadOnlyList<FoundTable> _seen = [];     // the same, as the kernel lists them
-    private HashSet<IPAddress> _guarded = [];         // that are in them
-    private bool _isChanged;                          // these are not those that are wanted
+    private IReadOnlyList<GuardTable> _tables = [];   // The tables installed in the kernel.
+    private IReadOnlyList<FoundTable> _seen = [];     // The installed tables as the kernel lists them, with their handles.
+    private HashSet<IPAddress> _guarded = [];         // The addresses in the installed tables.
+    private bool _isChanged;                          // The installed addresses may differ from the requested ones.
     private bool _isOpen;
     private volatile bool _letGo;
 
-    /// <summary>Milliseconds for which its addresses may still answer here; 0: not any more.</summary>
+    /// <summary>The milliseconds for which the guarded addresses may still pass traffic on this node, or 0 if the lease has expired.</summary>
     public long RestMilliseconds
     {
         get
         {
-            // In this order: the page has the break before the new end.
+            // Read the deadline before the expiry count: the writer increments the count before it stores the new deadline.
             var rest = (lease.Read() - LeasePage.Now) / NanosecondsPerMillisecond;
             return _letGo || lease.Breaks != breaks ? 0 : Math.Max(rest, 0);
         }
     }
 
-    /// <summary>Completes with a reason when the kernel refuses to guard its addresses.</summary>
+    /// <summary>Completes with a reason if the kernel rejects an update of this guard.</summary>
     public Task<string> Lost => _lost.Task;
 
-    /// <summary>Those that are to be guarded.</summary>
+    /// <summary>The addresses that this guard must cover.</summary>
     public IReadOnlyCollection<IPAddress> Addresses => _wanted.Keys;
 
-    /// <summary>The same for messages.</summary>
+    /// <summary>The guarded addresses as a short list for log messages.</summary>
     public string Names => _wanted.Count > NamesMax ? $"{string.Join(", ", _wanted.Keys.Take(NamesMax))} and {_wanted.Count - NamesMax} more" : string.Join(", ", _wanted.Keys);
 
-    /// <summary>The kernel lets them answer, as far as this process knows.</summary>
+    /// <summary>Whether the kernel currently passes traffic for the addresses, as far as this process knows.</summary>
     public bool IsOpen => _isOpen;
 
-    /// <summary>It is open, and the kernel has the wanted addresses: only the timeout needs renewing.</summary>
+    /// <summary>Whether the guard is open and the kernel has the requested addresses, so that only the timeout needs renewing.</summary>
     public bool IsSettled => _isOpen && !_isChanged;
 
-    /// <summary>The tables that the kernel has.</summary>
+    /// <summary>The guard's tables that are installed in the kernel.</summary>
     public IReadOnlyList<GuardTable> Tables => _tables;
 
-    /// <summary>The timeout that the last transaction gave the lease.</summary>
+    /// <summary>The lease timeout that the last nftables transaction set, in milliseconds.</summary>
     public long CommittedMilliseconds { get; private set; }
 
-    /// <summary>Whether the lease is unlimited now, and was so at the last transaction.</summary>
+    /// <summary>Whether the lease is unlimited now and was also unlimited at the last transaction.</summary>
     public bool HasUnlimitedLease => CommittedMilliseconds > LimitedMax && RestMilliseconds > LimitedMax;
 
-    /// <summary>Whether the lease has become limited since the last transaction, or longer than it was then.</summary>
+    /// <summary>Whether the lease has become limited since the last transaction, or has grown by more than 10%.</summary>
     /// <remarks>
-    /// Packets must not extend an element beyond the timeout that its transaction gave it, or a saved rule set could not be loaded again.
+    /// A packet-based renewal must not extend the set element beyond the timeout that its transaction set. Otherwise a saved rule set could not be reloaded.
     /// </remarks>
     public bool HasOutgrownTimeout => CommittedMilliseconds > LimitedMax || RestMilliseconds > CommittedMilliseconds * 1.1;
 
-    /// <summary>The lease is over. The kernel closes the guard at this very moment by itself.</summary>
+    /// <summary>Marks the lease as expired. The kernel closes the guard at the same moment on its own, through the timeout.</summary>
     public void LetGo() => _letGo = true;
 
     public void Lose(string reason) => _lost.TrySetResult(reason);
 
-    /// <summary>One start more, or less, wants an address to be guarded.</summary>
+    /// <summary>Increments or decrements the reference count of an address.</summary>
     public void Change(IPAddress address, bool isWanted)
     {
         _isChanged = true;
@@ -83,23 +83,23 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
         else _wanted.Remove(address);
     }
 
-    /// <summary>That table guards its addresses, or is to.</summary>
+    /// <summary>Returns whether this guard uses the given kernel table, or is about to.</summary>
     public bool Needs(FoundTable found) => found.Name == name && _wanted.Count > 0;
 
-    /// <summary>Its tables were made or forgotten since <see cref="IsWhole"/> looked.</summary>
+    /// <summary>Whether the guard's tables were created or reset since <see cref="IsWhole"/> last recorded their handles.</summary>
     public bool IsUnseen => _seen.Count != _tables.Count;
 
-    /// <summary>All its tables are those that were there at the first look after they were made. One that somebody has loaded from a file has the right name, and other addresses.</summary>
+    /// <summary>Returns whether all of the guard's tables still have the handles first seen after their creation. A table restored from a saved rule set has the right name but may contain other addresses.</summary>
     public bool IsWhole(IReadOnlyList<FoundTable> all)
     {
         if (IsUnseen) _seen = [.. all.Where(found => _tables.Any(table => table.Is(found)))];
         return !IsUnseen && _seen.All(all.Contains);
     }
 
-    /// <summary>The kernel has lost its tables: all must be made anew.</summary>
+    /// <summary>Discards the record of the installed tables, so that the next update recreates them. Used when the kernel has lost them.</summary>
     public void Forget() => (_tables, _seen, _guarded, _isChanged, _isOpen) = ([], [], [], true, false);
 
-    /// <summary>Closes it when the lease was ended before its time, each table for itself: what the kernel has closed already refuses.</summary>
+    /// <summary>Returns the transactions that close the guard if the lease was ended early. Each table has its own transaction, because it fails if that table has already timed out.</summary>
     public IEnumerable<byte[][]> Close()
     {
         if (!_isOpen || RestMilliseconds > 0) return [];
@@ -107,14 +107,15 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
         return _tables.Select(static table => GuardTable.Transaction([table.End()]));
     }
 
-    /// <summary>What the kernel must do to guard what is wanted for as long as the lease lasts now; none: nothing. Fails as a whole when the guard has closed itself meanwhile: what the lease has ended does not begin again.</summary>
-    /// <param name="done">To be called when it has succeeded.</param>
+    /// <summary>Builds the transaction that guards the requested addresses for the remaining lease. It is empty if there is nothing to do.</summary>
+    /// <remarks>The whole transaction fails if the guard has timed out in the meantime, so a late renewal cannot reopen it.</remarks>
+    /// <param name="done">The callback that the caller must invoke after the transaction succeeds.</param>
     public byte[][] Update(out Action done)
     {
         List<byte[]> messages = [];
         var tables = _isChanged ? Change(messages) : _tables;
         var guarded = _isChanged ? [.. _wanted.Keys] : _guarded;
-        // Last, because the kernel counts from the moment when it reads this.
+        // Read the remaining lease last, because the kernel starts the timeout only when it processes the message.
         var rest = RestMilliseconds is >= TimeoutMin and var enough ? enough : 0;
         foreach (var table in tables)
         {
@@ -131,10 +132,10 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
         return messages.Count == 0 ? [] : GuardTable.Transaction(messages);
     }
 
-    /// <summary>Adds what makes the addresses in the tables those that are wanted; returns the tables that are there then.</summary>
+    /// <summary>Appends the messages that synchronize the tables with the requested addresses. Returns the tables that will then exist.</summary>
     private IReadOnlyList<GuardTable> Change(List<byte[]> messages)
     {
-        if (_wanted.Count == 0) return [];   // AddressGuards removes them as it does those of earlier keepers
+        if (_wanted.Count == 0) return [];   // AddressGuardWorker deletes the tables along with those left by previous keepers.
         var families = _wanted.Keys.Where(address => !_tables.Any(table => table.Takes(address))).Select(static address => address.AddressFamily).Distinct();
         List<GuardTable> made = [.. families.SelectMany(family => GuardTable.For(family, name))];
         messages.AddRange(made.SelectMany(static table => table.Creation()));

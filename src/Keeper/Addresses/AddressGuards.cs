@@ -3,12 +3,12 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Makes, renews and removes the guards of one keeper, with a thread of its own. What comes while the kernel is busy goes into its next transaction, so that hundreds of addresses cost little more than one.</summary>
-/// <param name="keeper">Tells the tables of this keeper from those of others on the same machine.</param>
-/// <param name="say">Takes a sentence for the operator.</param>
+/// <summary>Creates, renews and removes the keeper's nftables address guards on a dedicated thread. Changes that arrive during a transaction are batched into the next one, so hundreds of addresses cost little more than one.</summary>
+/// <param name="keeper">An ID that distinguishes this keeper's tables from those of other keepers on the same host.</param>
+/// <param name="say">Writes a message to the keeper's log.</param>
 internal sealed class AddressGuards(string keeper, LeasePage lease, Action<string> say)
 {
-    /// <summary>After a call that took longer the kernel is told again at once, because it counts from the end of the call.</summary>
+    /// <summary>A transaction slower than this is repeated immediately. The kernel starts the timeout when the call ends, so a slow call would outlast the lease.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(10);
     private const int ShortestPace = 10;
     private const int LongestPace = 250;
@@ -16,15 +16,15 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
     private readonly GuardNames _names = new(keeper);
     private readonly Lock _gate = new();
     private readonly Bell _bell = new();
-    private readonly List<AddressGuard> _held = [];   // with addresses; only the thread uses it
-    private readonly Dictionary<AddressGuard, GuardRenewals> _renewals = [];   // one for each held guard
+    private readonly List<AddressGuard> _held = [];   // Guards that have addresses. Used only on the worker thread.
+    private readonly Dictionary<AddressGuard, GuardRenewals> _renewals = [];   // One entry for each guard in _held.
     private List<Change> _changes = [];
     private (long Breaks, AddressGuard Guard)? _latest;
     private bool _isRunning;
 
     private sealed record Change(AddressGuard Guard, IReadOnlyList<IPAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
 
-    /// <summary>The guard of what is started when so many breaks of the lease have been answered.</summary>
+    /// <summary>Returns the guard for addresses that are started at the given lease expiry count, creating it if necessary.</summary>
     public AddressGuard After(long breaks)
     {
         lock (_gate)
@@ -34,8 +34,8 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
         }
     }
 
-    /// <summary>Returns when the kernel guards these addresses, or does so no longer.</summary>
-    /// <exception cref="ResourceException">It refuses.</exception>
+    /// <summary>Adds addresses to a guard or removes them. Completes when the kernel has applied the change.</summary>
+    /// <exception cref="ResourceException">The kernel rejected the change.</exception>
     public Task ChangeAsync(AddressGuard guard, IReadOnlyList<IPAddress> addresses, bool isWanted)
     {
         var change = new Change(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -73,7 +73,7 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
 
     private static int Pace(long rest) => rest == 0 ? LongestPace : (int)Math.Clamp(rest / 4, ShortestPace, LongestPace);
 
-    /// <summary>True: the kernel was told too slowly, so that it must be told again.</summary>
+    /// <summary>Applies pending changes and renews all guards. Returns true if the round must be repeated immediately, for example after a slow transaction.</summary>
     private bool Renew(PacketFilter filter, List<Change> changes)
     {
         foreach (var change in changes)
@@ -84,21 +84,21 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
             _renewals.Add(change.Guard, new GuardRenewals(change.Guard, say));
         }
 
-        // Whoever loads rules from a file may bring back tables of another time, and take away those of now.
+        // Reloading a saved rule set can restore stale tables and delete the current ones.
         var all = filter.IsChangedByOthers() || changes.Count > 0 ? filter.Tables() : null;
-        var isLate = changes.Count > 0 && all is null;   // then leftovers are looked for once more
+        var isLate = changes.Count > 0 && all is null;   // The listing failed, so repeat the round to find stale tables.
         foreach (var guard in _held)
         {
             if ((all is null || guard.IsWhole(all)) && guard.RestMilliseconds > 0 && _renewals[guard].TryRenew(filter)) continue;
             var began = TimeProvider.System.GetTimestamp();
             var errno = Renew(filter, guard, all);
             isLate |= errno == 0 && guard.RestMilliseconds > 0 && TimeProvider.System.GetElapsedTime(began) > Slack;
-            if (errno != 0) Fail(guard, changes, $"the kernel's packet filter refuses to guard it: {Posix.Describe(errno)}");
+            if (errno != 0) Fail(guard, changes, $"nftables rejected the lease guard for the address: {Posix.Describe(errno)}");
         }
 
         foreach (var leftover in all is null ? [] : _names.Leftovers(all, _held))
         {
-            if (filter.Commit(leftover) is not 0 and var errno) Refuse(changes.Where(static change => !change.IsWanted), $"its guard cannot be removed: {Posix.Describe(errno)}");
+            if (filter.Commit(leftover) is not 0 and var errno) Refuse(changes.Where(static change => !change.IsWanted), $"cannot remove the address's nftables guard: {Posix.Describe(errno)}");
         }
 
         foreach (var change in changes) change.Done.TrySetResult();
@@ -111,7 +111,7 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
         return isLate;
     }
 
-    /// <summary>Tells the kernel what one guard needs; 0 or an errno.</summary>
+    /// <summary>Updates one guard by transaction, recreating its tables if necessary. Returns 0 or an errno.</summary>
     private int Renew(PacketFilter filter, AddressGuard guard, IReadOnlyList<FoundTable>? all)
     {
         var wasOpen = guard.IsOpen;
@@ -122,14 +122,14 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
             all = filter.Tables();
         }
 
-        // The lease has had no break, so nobody else can have the addresses: they may answer again.
+        // Recreating the guard is safe: it opens only if the lease never expired, and then no other node can own the addresses.
         var isWhole = all is null || guard.IsWhole(all);
         guard.Forget();
         if (Commit(filter, guard) is not 0 and var refusal) return refusal;
         if (!wasOpen) return 0;
-        if (!isWhole) say($"the guard of {guard.Names} had been removed from the packet filter, as by nft flush ruleset; it is back");
-        // The kernel rounds: at the end of each lease it may close a little before this clock.
-        else if (guard.RestMilliseconds > Slack.TotalMilliseconds) say($"{guard.Names} was silent for a moment: this keeper had no processor or was started anew, and could not renew the guard in time");
+        if (!isWhole) say($"restored the nftables guard for {guard.Names}, which had been removed (for example by nft flush ruleset)");
+        // The kernel rounds timeouts, so a guard may close slightly before the lease expires. That case is not logged.
+        else if (guard.RestMilliseconds > Slack.TotalMilliseconds) say($"traffic for {guard.Names} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
         return 0;
     }
 
@@ -145,7 +145,7 @@ internal sealed class AddressGuards(string keeper, LeasePage lease, Action<strin
     private static void Fail(AddressGuard guard, List<Change> changes, string reason)
     {
         var refused = changes.Where(change => change.Guard == guard).ToList();
-        // Who is refused does not take it back.
+        // A rejected caller never removes its addresses, so release its references here.
         foreach (var address in refused.Where(static change => change.IsWanted).SelectMany(static change => change.Addresses)) guard.Change(address, isWanted: false);
         Refuse(refused, reason);
         guard.Forget();

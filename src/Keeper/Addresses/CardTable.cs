@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>What the kernel has said of interfaces and their addresses.</summary>
+/// <summary>A cache of the host's network interfaces and their addresses, built from netlink messages.</summary>
 internal sealed class CardTable
 {
     private const int NewLink = 16;
@@ -21,17 +21,17 @@ internal sealed class CardTable
     private readonly Dictionary<int, (NetworkCard Card, bool HasCarrier)> _cards = [];
     private readonly Dictionary<IPAddress, List<(int Card, int PrefixLength)>> _addresses = [];
 
-    /// <summary>It began with all there was; otherwise it knows only what has changed.</summary>
+    /// <summary>Whether the table was initialized from a full dump. If not, it contains only the changes received so far.</summary>
     public bool IsLoaded { get; private init; }
 
-    /// <summary>All that is there now.</summary>
+    /// <summary>Loads all current interfaces and addresses from the kernel.</summary>
     public static CardTable Load(Netlink kernel)
     {
         var table = new CardTable { IsLoaded = true };
-        // What changes meanwhile comes as news too.
+        // An interrupted dump is acceptable: changes made during it also arrive as notifications.
         foreach (var (question, header) in new[] { (GetLink, LinkHeaderBytes), (GetAddress, AddressHeaderBytes) })
         {
-            if (kernel.Exchange(table.Read, Netlink.Message(question, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Posix.Eintr) and var errno) throw new ResourceException($"the interfaces of this machine cannot be read: {Posix.Describe(errno)}");
+            if (kernel.Exchange(table.Read, Netlink.Message(question, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Posix.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Posix.Describe(errno)}");
         }
 
         return table;
@@ -55,17 +55,17 @@ internal sealed class CardTable
         return false;
     }
 
-    /// <summary>Null: the address lies in no network of that interface.</summary>
+    /// <summary>Returns the prefix length of the interface's subnet that contains the address, or null if none does.</summary>
     public int? PrefixLengthOf(int card, IPAddress address)
     {
-        // Where it is there already, taken by an earlier keeper, it has its length itself.
+        // If the address is already configured (by a previous keeper), use its own prefix length.
         if (_addresses.TryGetValue(Plain(address), out var owners) && owners.Find(owner => owner.Card == card) is { PrefixLength: > 0 } own) return own.PrefixLength;
         return _addresses.Where(each => each.Key.AddressFamily == address.AddressFamily)
             .SelectMany(each => each.Value.Where(owner => owner.Card == card && NetworkOf(each.Key, owner.PrefixLength).Contains(address)))
             .Max(static owner => (int?)owner.PrefixLength);
     }
 
-    /// <summary>Takes in what the kernel has sent as one.</summary>
+    /// <summary>Applies all netlink messages in one datagram.</summary>
     public void Read(ReadOnlyMemory<byte> messages)
     {
         foreach (var (type, _, _, body) in Netlink.Messages(messages)) Read(type, body);
@@ -79,7 +79,7 @@ internal sealed class CardTable
 
     private void ReadLink(int type, ReadOnlyMemory<byte> body)
     {
-        if (body.Span[0] != 0) return;   // a bridge tells of its ports, which are interfaces all the same
+        if (body.Span[0] != 0) return;   // Ignore bridge port notifications: the port still exists as an interface.
         var index = BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]);
         if (type == DeleteLink)
         {
@@ -101,7 +101,7 @@ internal sealed class CardTable
     private void ReadAddress(int type, ReadOnlyMemory<byte> body)
     {
         var attributes = Netlink.Attributes(body[AddressHeaderBytes..]).ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
-        // Of two ends of a line the second attribute is the own one.
+        // On a point-to-point link, IFA_LOCAL (2) is the local address and IFA_ADDRESS (1) is the peer's.
         if ((attributes[2].Any() ? attributes[2] : attributes[1]).FirstOrDefault() is not { Length: > 0 } bytes) return;
         var address = new IPAddress(bytes.Span);
         var owner = (Card: BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]), PrefixLength: (int)body.Span[1]);
@@ -116,7 +116,7 @@ internal sealed class CardTable
         if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0) _addresses.Remove(address);
     }
 
-    /// <summary>Without its scope: the same address may come with and without one.</summary>
+    /// <summary>Strips the IPv6 scope ID, because the same address may appear with or without one.</summary>
     private static IPAddress Plain(IPAddress address) => new(address.GetAddressBytes());
 
     private static IPNetwork NetworkOf(IPAddress address, int prefixLength)

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>The interfaces of this machine and their addresses as they are now: one copy for all resources, which the kernel's news keep right. Changes them, too.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Lives as long as the process, and so does its thread.")]
+/// <summary>Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared by all resources.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The instance and its thread live until the process exits.")]
 internal sealed class Cards
 {
     private const int Links = 0x1;
@@ -24,56 +24,56 @@ internal sealed class Cards
 
     private sealed record Watch(int Card, IPAddress Address, TaskCompletionSource Lost);
 
-    /// <summary>The interface of that name.</summary>
-    /// <exception cref="ResourceException">There is none.</exception>
-    public NetworkCard Named(string name) => Look(table => table.Find(name)) ?? throw new ResourceException($"there is no interface {name}");
+    /// <summary>Returns the network interface with the given name.</summary>
+    /// <exception cref="ResourceException">The interface does not exist.</exception>
+    public NetworkCard Named(string name) => Look(table => table.Find(name)) ?? throw new ResourceException($"network interface {name} not found");
 
-    /// <summary>The interface by which this machine reaches an address.</summary>
-    /// <exception cref="ResourceException">There is no route.</exception>
+    /// <summary>Returns the network interface through which this host routes to an address.</summary>
+    /// <exception cref="ResourceException">There is no route to the address.</exception>
     public NetworkCard Towards(IPAddress address)
     {
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.Connect(address, DiscardPort);   // sends nothing: the kernel only chooses the way
-            var own = ((IPEndPoint)socket.LocalEndPoint!).Address;   // bound by the line above
+            socket.Connect(address, DiscardPort);   // Connecting a UDP socket only selects a route. Nothing is sent.
+            var own = ((IPEndPoint)socket.LocalEndPoint!).Address;   // Connect has bound the socket.
             if (Owner(own) is { } card) return card;
         }
         catch (SocketException)
         {
-            // No route.
+            // There is no route. The exception below reports that.
         }
 
-        throw new ResourceException($"this machine has no route to {address}; name the interface");
+        throw new ResourceException($"this node has no route to {address}; set the interface explicitly");
     }
 
-    /// <summary>The interface that has an address; null: none has.</summary>
+    /// <summary>Returns the interface on which an address is configured, or null if there is none.</summary>
     public NetworkCard? Owner(IPAddress address) => Look(table => table.Owner(address));
 
-    /// <summary>The cable is plugged in and the interface is up.</summary>
+    /// <summary>Returns whether the interface is up and has a carrier (link).</summary>
     public bool HasCarrier(NetworkCard card) => Look(table => table.HasCarrier(card.Index));
 
-    /// <summary>The interface has the address.</summary>
+    /// <summary>Returns whether the address is configured on the interface.</summary>
     public bool Has(NetworkCard card, IPAddress address) => Look(table => table.Has(card.Index, address));
 
-    /// <summary>A hardware address is that of an interface of this machine, whichever.</summary>
+    /// <summary>Returns whether a MAC address belongs to any interface of this host.</summary>
     public bool IsOwn(ReadOnlyMemory<byte> hardware) => Look(table => table.IsOwn(hardware.Span));
 
-    /// <summary>Length of the prefix of the network on an interface in which an address lies.</summary>
-    /// <exception cref="ResourceException">It lies in none.</exception>
+    /// <summary>Returns the prefix length of the interface's subnet that contains the address.</summary>
+    /// <exception cref="ResourceException">No subnet of the interface contains the address.</exception>
     public int PrefixLengthOf(NetworkCard card, IPAddress address) =>
-        Look(table => table.PrefixLengthOf(card.Index, address)) ?? throw new ResourceException($"{address} lies in no network of {card.Name}; write the length of its network too, as {address}/24");
+        Look(table => table.PrefixLengthOf(card.Index, address)) ?? throw new ResourceException($"{address} is not in any subnet of {card.Name}; add a prefix length, for example {address}/24");
 
-    /// <summary>Gives an interface an address; 0 or an errno.</summary>
+    /// <summary>Adds an address to an interface. Returns 0 or an errno.</summary>
     public int Add(NetworkCard card, IPAddress address, int prefixLength) => Tell(card, address, card.Addition(address, prefixLength));
 
-    /// <summary>Makes an address that an interface has such as <see cref="Add"/> does; 0 or an errno.</summary>
+    /// <summary>Updates an existing address to have the settings that <see cref="Add"/> would give it. Returns 0 or an errno.</summary>
     public int Amend(NetworkCard card, IPAddress address, int prefixLength) => Tell(card, address, card.Amendment(address, prefixLength));
 
-    /// <summary>Takes an address away; 0 or an errno.</summary>
+    /// <summary>Removes an address from an interface. Returns 0 or an errno.</summary>
     public int Remove(NetworkCard card, IPAddress address, int prefixLength) => Tell(card.Removal(address, prefixLength));
 
-    /// <summary>Returns when an interface has lost an address, or its carrier.</summary>
+    /// <summary>Completes when the interface loses the address or its carrier.</summary>
     public Task LostAsync(NetworkCard card, IPAddress address, CancellationToken cancellationToken)
     {
         var watch = new Watch(card.Index, address, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -101,7 +101,7 @@ internal sealed class Cards
 
     private int Tell(NetworkCard card, IPAddress address, byte[] message)
     {
-        if (address.AddressFamily is AddressFamily.InterNetwork && !Promotes(card)) _ = Tell(card.Promotion());   // refused only where the address will be, too
+        if (address.AddressFamily is AddressFamily.InterNetwork && !Promotes(card)) _ = Tell(card.Promotion());   // The result is ignored: if this fails, adding the address fails too.
         return Tell(message);
     }
 
@@ -133,7 +133,7 @@ internal sealed class Cards
         }
     }
 
-    /// <summary>Reads the news that wait. The kernel sends them before it answers whoever has made a change, so that nobody sees a state from before his own.</summary>
+    /// <summary>Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers always see their own changes.</summary>
     private void CatchUp()
     {
         if (_news is null)
@@ -152,7 +152,7 @@ internal sealed class Cards
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.NoBufferSpaceAvailable)
             {
-                _table = new CardTable();   // more came than the kernel keeps
+                _table = new CardTable();   // The socket buffer overflowed and notifications were lost. Reload everything.
             }
         }
 
@@ -165,7 +165,7 @@ internal sealed class Cards
     {
         for (var isLoaded = true; ; isLoaded = TryCatchUp())
         {
-            if (isLoaded) _news!.Poll(-1, SelectMode.SelectRead);   // made before this thread
+            if (isLoaded) _news!.Poll(-1, SelectMode.SelectRead);   // The socket is opened before this thread starts.
             else Thread.Sleep(LookAgainMilliseconds);
         }
     }
@@ -179,7 +179,7 @@ internal sealed class Cards
         }
         catch (ResourceException)
         {
-            return false;   // whoever asks is told; whoever waits hears of a change when the kernel lists them again
+            return false;   // Queries report the error themselves. Watchers are notified after the next successful reload.
         }
     }
 }

@@ -3,11 +3,11 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>One byte of an Ethernet frame that has a certain value.</summary>
-/// <param name="Offset">From the first byte of the frame.</param>
+/// <summary>A filter condition that requires one byte of an Ethernet frame to have a given value.</summary>
+/// <param name="Offset">The byte's offset from the start of the frame.</param>
 internal readonly record struct FrameField(int Offset, byte Value);
 
-/// <summary>Sends and hears whole Ethernet frames on one interface.</summary>
+/// <summary>A raw packet socket that sends and receives whole Ethernet frames on one interface.</summary>
 internal sealed class FrameSocket : IDisposable
 {
     private const int SocketLevel = 1;
@@ -15,13 +15,13 @@ internal sealed class FrameSocket : IDisposable
     private const int ForceSendBuffer = 32;
     private const int ForceReceiveBuffer = 33;
 
-    /// <summary>Hundreds of addresses are announced at once, and answered for where two machines have them.</summary>
+    /// <summary>The socket buffer size. It must absorb announcements for hundreds of addresses at once, and the replies if another host also has them.</summary>
     private const int BufferBytes = 4 << 20;
 
-    /// <summary>The kernel has 20 KiB for the old and the new filter of a socket together.</summary>
+    /// <summary>The maximum number of values in the socket filter. The kernel allows 20 KiB for a socket's old and new filter together.</summary>
     private const int WordsMax = 100;
 
-    // Instructions of the kernel's packet filter.
+    // Classic BPF opcodes.
     private const ushort LoadByte = 0x30;
     private const ushort LoadWord = 0x20;
     private const ushort JumpIfEqual = 0x15;
@@ -35,22 +35,22 @@ internal sealed class FrameSocket : IDisposable
     private readonly Socket _socket = new(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
     private readonly byte[] _peeked = new byte[1];
 
-    /// <summary>Hears nothing before <see cref="Hear"/>.</summary>
-    /// <param name="card">The kernel's number of the interface.</param>
-    /// <param name="protocol">Hears frames of this Ethernet type,</param>
-    /// <param name="wordOffset">which have one of certain words here,</param>
-    /// <param name="fields">and all these fields. The kernel drops the others, however many there are.</param>
-    /// <exception cref="SocketException">The interface is gone, or this process may not.</exception>
+    /// <summary>Opens the socket. It receives nothing until <see cref="Hear"/> sets a filter.</summary>
+    /// <param name="card">The interface index.</param>
+    /// <param name="protocol">The EtherType of the frames to receive.</param>
+    /// <param name="wordOffset">The offset of the 32-bit value that the filter compares.</param>
+    /// <param name="fields">Further conditions that a frame must meet. The kernel drops all other frames before they reach this process.</param>
+    /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public FrameSocket(int card, ushort protocol, int wordOffset, params FrameField[] fields)
     {
         (_card, _wordOffset, _fields) = (card, wordOffset, fields);
         foreach (var buffer in new[] { ForceSendBuffer, ForceReceiveBuffer }) _socket.SetRawSocketOption(SocketLevel, buffer, BitConverter.GetBytes(BufferBytes));
-        Hear([]);   // before it is bound, so that nothing passes the filter by
+        Hear([]);   // Attach the filter before binding, so that no unfiltered frame is queued.
         _socket.Bind(new LinkEndPoint(protocol, card));
     }
 
-    /// <summary>Hears frames with one of these words from now on. Where they are very many, it hears those with others too.</summary>
-    /// <exception cref="SocketException">The kernel has no memory for it.</exception>
+    /// <summary>Sets the filter to accept frames that contain one of these 32-bit values. With too many values, it accepts any value.</summary>
+    /// <exception cref="SocketException">The kernel has no memory for the filter.</exception>
     public unsafe void Hear(IReadOnlyCollection<uint> words)
     {
         var program = new List<byte>();
@@ -74,7 +74,7 @@ internal sealed class FrameSocket : IDisposable
         Add(program, Return, words.Count <= WordsMax ? 0 : WholeFrame);
         fixed (byte* instructions = program.ToArray())
         {
-            Span<byte> description = stackalloc byte[2 * sizeof(nint)];   // how many, and where they are
+            Span<byte> description = stackalloc byte[2 * sizeof(nint)];   // struct sock_fprog: instruction count and pointer.
             description.Clear();
             BinaryPrimitives.WriteUInt16LittleEndian(description, (ushort)(program.Count / InstructionBytes));
             BinaryPrimitives.WriteInt64LittleEndian(description[sizeof(nint)..], (nint)instructions);
@@ -84,7 +84,7 @@ internal sealed class FrameSocket : IDisposable
 
     public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new LinkEndPoint(0, _card));
 
-    /// <summary>Takes a frame that has come; false: there is none.</summary>
+    /// <summary>Receives a queued frame without blocking. Returns false if there is none.</summary>
     public bool TryReceive(byte[] frame)
     {
         while (true)
@@ -96,7 +96,7 @@ internal sealed class FrameSocket : IDisposable
         }
     }
 
-    /// <summary>Returns when a frame may have come.</summary>
+    /// <summary>Completes when a frame may be available.</summary>
     public async Task WaitAsync()
     {
         try
@@ -105,7 +105,7 @@ internal sealed class FrameSocket : IDisposable
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.NetworkDown)
         {
-            // Said once each time the interface goes down; when it is up again the socket goes on.
+            // Reported once each time the interface goes down. The socket works again when the interface comes back up.
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class FrameSocket : IDisposable
 
     private static void Add(List<byte> program, ushort code, uint operand) => Add(program, code, 0, 0, operand);
 
-    /// <summary>Goes on after so many instructions, as the value that was loaded last is this one or not.</summary>
+    /// <summary>Appends a conditional jump that depends on whether the last loaded value equals the given one.</summary>
     private static void Compare(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) => Add(program, JumpIfEqual, skippedIfEqual, skippedElse, value);
 
     private static void Add(List<byte> program, ushort code, byte ifSo, byte ifNot, uint operand)

@@ -2,20 +2,20 @@ using System.Net;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>How the tables of one keeper are called, and which tables of the packet filter are left over from others.</summary>
-/// <param name="keeper">Tells this keeper from others on the same machine.</param>
+/// <summary>Names a keeper's nftables tables, and identifies stale tables left by other keepers.</summary>
+/// <param name="keeper">An ID that distinguishes this keeper from others on the same host.</param>
 internal sealed class GuardNames(string keeper)
 {
-    /// <summary>Of the first release: it had tables for each address, with its bytes behind this.</summary>
+    /// <summary>The table name prefix of the first release, which had tables for each address and appended the address in hex.</summary>
     private const string Old = "membership_";
     private const string New = "membership_keeper_";
 
     private readonly string _own = $"{New}{keeper}_";
 
-    /// <summary>Name of the tables of the guard that begins after so many breaks of the lease.</summary>
+    /// <summary>Returns the table name for the guard that belongs to the given lease expiry count.</summary>
     public string Of(long breaks) => $"{_own}{breaks}";
 
-    /// <summary>Transactions that remove what an earlier keeper has left, or somebody has loaded from a file. It would silence addresses that are held now, for its lease is over.</summary>
+    /// <summary>Returns transactions that remove stale guards, left by a previous keeper or restored from a saved rule set. Their lease has expired, so they would block addresses that are held now.</summary>
     public IEnumerable<byte[][]> Leftovers(IReadOnlyList<FoundTable> all, IReadOnlyList<AddressGuard> held)
     {
         var others = all.Where(found => found.Name.StartsWith(Old, StringComparison.Ordinal) && !held.Any(guard => guard.Needs(found))).ToList();
@@ -25,7 +25,7 @@ internal sealed class GuardNames(string keeper)
         var useless = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_own, StringComparison.Ordinal)).ToList();
         if (useless.Count > 0) yield return GuardTable.Transaction(useless.Select(GuardTable.Of).OfType<GuardTable>().SelectMany(static table => table.Deletion()));
 
-        // Of another keeper that runs, or of one whose directory is gone: only that these addresses are not with it is certain.
+        // These tables belong to another running keeper or to one whose directory is gone. Remove only our addresses, which it cannot hold.
         foreach (var table in others.Except(useless).Where(static found => found.Name.StartsWith(New, StringComparison.Ordinal)).Select(GuardTable.Of).OfType<GuardTable>())
         {
             List<IPAddress> here = [.. addresses.Where(table.Takes)];

@@ -1,21 +1,21 @@
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Decides whether the lease of one guard can be renewed without a transaction, and does so.</summary>
-/// <remarks>Every transaction restarts the listings of other programs, so that <c>nft</c> would never finish on a large rule set.</remarks>
-/// <param name="say">Takes a sentence for the operator.</param>
+/// <summary>Renews an address guard's timeout with loopback packets instead of an nftables transaction, whenever that is possible.</summary>
+/// <remarks>Every transaction makes other programs restart their rule listing, so <c>nft</c> would never finish listing a large rule set.</remarks>
+/// <param name="say">Writes a message to the keeper's log.</param>
 internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : IDisposable
 {
-    /// <summary>A single failure is normal on a busy host, and so are a few at the end of a lease.</summary>
+    /// <summary>The number of consecutive failures before a warning is logged. One failure is normal on a busy host, as are a few just before the lease expires.</summary>
     private const int FailuresUntilLogged = 20;
 
-    private readonly Dictionary<GuardTable, PacketRenewal?> _tables = [];   // null: the kernel has refused the rules
+    private readonly Dictionary<GuardTable, PacketRenewal?> _tables = [];   // A null value means that the kernel rejected the renewal rules.
     private int _failures;
 
-    /// <summary>False if the guard needs a transaction.</summary>
+    /// <summary>Tries to renew the guard without a transaction. Returns false if a transaction is needed.</summary>
     public bool TryRenew(PacketFilter filter)
     {
         if (!guard.IsSettled) return false;
-        // No step is long enough for an unlimited lease, and its timeout does not need renewing.
+        // An unlimited lease needs no renewal, and no packet could select a long enough timeout. Only check that the element still exists.
         if (guard.HasUnlimitedLease) return guard.Tables.All(table => filter.Remaining(table.LeaseQuestion()) is not null);
         if (guard.HasOutgrownTimeout) return false;
 
@@ -25,7 +25,7 @@ internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : ID
         var isRenewed = renewals.OfType<PacketRenewal>()
             .All(each => each.TryRenew(() => guard.RestMilliseconds, guard.CommittedMilliseconds));
         _failures = isRenewed ? 0 : _failures + 1;
-        if (_failures == FailuresUntilLogged) SayFallback("frames on the interface lo do not renew it; check that lo is up");
+        if (_failures == FailuresUntilLogged) SayFallback("renewal packets on the loopback interface have no effect; check that lo is up");
         return isRenewed;
     }
 
@@ -43,7 +43,7 @@ internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : ID
         }
         catch (ResourceException e)
         {
-            SayFallback($"the kernel refuses to renew it by packets: {e.Message}");
+            SayFallback($"the kernel rejected the rules for packet-based renewal: {e.Message}");
             return _tables[table] = null;
         }
     }
@@ -55,5 +55,5 @@ internal sealed class GuardRenewals(AddressGuard guard, Action<string> say) : ID
     }
 
     private void SayFallback(string reason) =>
-        say($"the guard of {guard.Names} is renewed by nftables transactions, which can stall nft on a large rule set: {reason}");
+        say($"the lease guard for {guard.Names} now uses nftables transactions for renewal, which can stall nft on a large rule set: {reason}");
 }

@@ -5,17 +5,17 @@ using System.Text;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>A table of the kernel's packet filter that silences some addresses as soon as its lease is over; as messages for the kernel, of which several are one transaction.</summary>
+/// <summary>Builds the netlink messages for an nftables table that blocks a set of addresses as soon as the lease expires. Several messages form one transaction.</summary>
 /// <remarks>
-/// The lease is a set with one element that has a timeout. While it is there the table lets everything pass; after that it drops what comes for the addresses and what they say.
-/// The element is the protocol number of the table, so that neighbour messages, which name no address where others do, can be compared with it too.
+/// The lease is represented by a set with one element that has a timeout. While the element exists, the table accepts all packets. After it expires, the table drops packets to and from the guarded addresses.
+/// The element is the table's EtherType, so the same match also works for neighbour messages, which do not carry the address in the usual header field.
 /// </remarks>
 internal sealed class GuardTable
 {
     /// <summary>The index of the interface <c>lo</c> in every network namespace.</summary>
     public const int Loopback = 1;
 
-    // Numbers of linux/netfilter/nf_tables.h, here and where attributes are made.
+    // The constants here and the attribute numbers below come from linux/netfilter/nf_tables.h.
     private const int Subsystem = 10 << 8;
     private const int NewTable = Subsystem | 0;
     private const int GetTable = Subsystem | 1;
@@ -36,22 +36,22 @@ internal sealed class GuardTable
     private const string Tickets = "tickets";
     private const string Renew = "renew";
     private const int BeforeAllOthers = -300;
-    private const int BeforeFirewalls = -500;   // which may drop the frames of a renewal for their addresses
+    private const int BeforeFirewalls = -500;   // A firewall might drop renewal frames because of their addresses.
     private const int MetaProtocol = 1;
     private const int MetaMark = 3;
     private const int MetaInterface = 4;
     private const int Drop = 0;
     private const int Accept = 1;
-    private const int ProtocolType = 10;   // as nft numbers the types of keys, for who reads the rules
+    private const int ProtocolType = 10;   // nft's key type ID, which only affects how the rules are displayed.
     private const int HasTimeouts = 0x10;
 
-    /// <summary>What differs from one kind of packets to the next. Offsets are those of the two addresses in the header.</summary>
+    /// <summary>The parameters that differ between IPv4, ARP and IPv6. The offsets locate the destination and source addresses in the header.</summary>
     private sealed record Kind(byte Number, ushort Protocol, int AddressType, int AddressBytes, int HookIn, int HookOut, int TargetOffset, int SourceOffset);
 
     private static readonly Kind OldPackets = new(2, 0x0800, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 3, TargetOffset: 16, SourceOffset: 12);
     private static readonly Kind OldNeighbours = new(3, 0x0806, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 1, TargetOffset: 24, SourceOffset: 14);
 
-    /// <summary>Neighbour messages too: whoever tells where an address is says it from that address.</summary>
+    /// <summary>The IPv6 parameters. They also cover neighbour discovery, because an advertisement is sent from the advertised address.</summary>
     private static readonly Kind NewPackets = new(10, 0x86DD, AddressType: 8, AddressBytes: 16, HookIn: 0, HookOut: 3, TargetOffset: 24, SourceOffset: 8);
 
     private readonly Kind _kind;
@@ -59,33 +59,33 @@ internal sealed class GuardTable
 
     private GuardTable(Kind kind, string name) => (_kind, _name) = (kind, name);
 
-    /// <summary>The Ethernet type of the packets that it filters.</summary>
+    /// <summary>The EtherType of the packets that this table filters.</summary>
     public ushort EtherType => _kind.Protocol;
 
-    /// <summary>The tables that silence addresses of one family.</summary>
+    /// <summary>Returns the tables needed to guard an address family: IPv4 and ARP, or IPv6.</summary>
     public static IReadOnlyList<GuardTable> For(AddressFamily family, string name) =>
         family is AddressFamily.InterNetwork ? [new GuardTable(OldPackets, name), new GuardTable(OldNeighbours, name)] : [new GuardTable(NewPackets, name)];
 
-    /// <summary>Messages that the kernel carries out all at once or not at all.</summary>
+    /// <summary>Wraps messages in a batch that the kernel applies atomically.</summary>
     public static byte[][] Transaction(IEnumerable<byte[]> messages) => [Batch(BatchBegin), .. messages, Batch(BatchEnd)];
 
-    /// <summary>Asks how often the packet filter has been changed; <see cref="ReadChanges"/> understands the answer.</summary>
+    /// <summary>Builds a request for the rule set's generation counter. <see cref="ReadChanges"/> parses the response.</summary>
     public static byte[] ChangesQuestion() => Netlink.Message(GetGeneration, Netlink.Request | Netlink.Acknowledge, [0, 0, 0, 0]);
 
     /// <inheritdoc cref="ChangesQuestion"/>
     public static uint ReadChanges(ReadOnlyMemory<byte> body) => BinaryPrimitives.ReadUInt32BigEndian(Netlink.Attributes(body[4..]).First(static attribute => attribute.Type == 1).Value.Span);
 
-    /// <summary>Asks for all tables; <see cref="ReadTable"/> understands the answers.</summary>
+    /// <summary>Builds a request that lists all tables. <see cref="ReadTable"/> parses each response.</summary>
     public static byte[] TablesQuestion() => Netlink.Message(GetTable, Netlink.Request | Netlink.Dump, [0, 0, 0, 0]);
 
-    /// <summary>A table that is there: its family and name, and the number that no later one gets.</summary>
+    /// <summary>Parses a listed table's family, name and unique handle.</summary>
     public static FoundTable ReadTable(ReadOnlyMemory<byte> body)
     {
         var attributes = Netlink.Attributes(body[4..]).ToDictionary(static attribute => attribute.Type, static attribute => attribute.Value);
         return new FoundTable(body.Span[0], Encoding.ASCII.GetString(attributes[1].Span).TrimEnd('\0'), BinaryPrimitives.ReadUInt64BigEndian(attributes[4].Span));
     }
 
-    /// <summary>The milliseconds until an element expires, from the answer to a question about it; null if it has no timeout.</summary>
+    /// <summary>Parses the milliseconds until a set element expires from a query response. Returns null if the element has no timeout.</summary>
     public static long? ReadRemaining(ReadOnlyMemory<byte> body) =>
         Netlink.Attributes(body[4..]).Where(static attribute => attribute.Type == 3)
             .SelectMany(static elements => Netlink.Attributes(elements.Value))
@@ -93,19 +93,19 @@ internal sealed class GuardTable
             .Where(static attribute => attribute.Type == 5)
             .Select(static expiration => (long?)BinaryPrimitives.ReadInt64BigEndian(expiration.Value.Span)).FirstOrDefault();
 
-    /// <summary>The table of this class that was found; null: no keeper has tables of that family.</summary>
+    /// <summary>Returns the guard table for a listed table, or null if keepers do not use its family.</summary>
     public static GuardTable? Of(FoundTable found) => new[] { OldPackets, OldNeighbours, NewPackets }.FirstOrDefault(kind => kind.Number == found.Family) is { } kind ? new GuardTable(kind, found.Name) : null;
 
-    /// <summary>It is this table.</summary>
+    /// <summary>Returns whether a listed table has this table's family and name.</summary>
     public bool Is(FoundTable found) => found.Family == _kind.Number && found.Name == _name;
 
-    /// <summary>It silences addresses of that family.</summary>
+    /// <summary>Returns whether this table handles the address's family.</summary>
     public bool Takes(IPAddress address) => address.GetAddressBytes().Length == _kind.AddressBytes;
 
-    /// <summary>Removes it, also when it is gone already.</summary>
+    /// <summary>Builds messages that delete the table. They succeed even if it does not exist.</summary>
     public IEnumerable<byte[]> Deletion() => [Message(NewTable, Netlink.Create), Message(DeleteTable, 0)];
 
-    /// <summary>Makes it anew, with nothing in it: no address is guarded, and the lease is over.</summary>
+    /// <summary>Builds messages that recreate the table empty, with no guarded addresses and no lease element.</summary>
     public IEnumerable<byte[]> Creation() =>
     [
         .. Deletion(), Message(NewTable, Netlink.Create),
@@ -113,13 +113,13 @@ internal sealed class GuardTable
         .. Chain("in", _kind.HookIn, _kind.TargetOffset), .. Chain("out", _kind.HookOut, _kind.SourceOffset),
     ];
 
-    /// <summary>The lease lasts for so long from now on. Together with <see cref="End"/> in one transaction it is renewed; alone it begins.</summary>
+    /// <summary>Builds a message that adds the lease element with the given timeout. After <see cref="End"/> in the same transaction, it renews the lease.</summary>
     public byte[] Begin(long milliseconds) => Elements(NewElement, Lease, [Netlink.Attribute(Nested | 1, Long(4, milliseconds), Key(Protocol()))]);
 
-    /// <summary>The lease is over. Refused when it has ended by itself: then the whole transaction fails.</summary>
+    /// <summary>Builds a message that deletes the lease element. If the element has already expired, the whole transaction fails.</summary>
     public byte[] End() => Elements(DeleteElement, Lease, [Netlink.Attribute(Nested | 1, Key(Protocol()))]);
 
-    /// <summary>Adds the chain by which frames with this mark renew the lease; see <see cref="PacketRenewal"/>.</summary>
+    /// <summary>Builds the chain that lets frames with the given packet mark renew the lease element. See <see cref="PacketRenewal"/>.</summary>
     public IEnumerable<byte[]> Renewals(int mark)
     {
         var (ticket, step) = (Payload(_kind.SourceOffset), Payload(_kind.TargetOffset));
@@ -132,7 +132,7 @@ internal sealed class GuardTable
             Rule(Renew, Meta(MetaInterface), Compare(1, BitConverter.GetBytes(Loopback)), Verdict(Accept)),
             // ip daddr STEP add @tickets { ip saddr timeout 20ms } drop
             Rule(Renew, step, Is(RenewalFrames.Issue), ticket, Store(Tickets, 0, RenewalFrames.TicketMilliseconds), Verdict(Drop)),
-            // meta protocol != @lease drop: a lease that is over does not begin again
+            // meta protocol != @lease drop (a packet must never revive an expired lease)
             Rule(Renew, Meta(MetaProtocol), Expression("lookup", Text(1, Lease), Number(2, 1), Number(5, 1)), Verdict(Drop)),
             // ip daddr STEP ip saddr @tickets update @lease { meta protocol timeout TIMEOUT }
             .. RenewalFrames.Timeouts.Select((timeout, index) =>
@@ -141,17 +141,17 @@ internal sealed class GuardTable
         ];
     }
 
-    /// <summary>Asks for the element of the lease, without a transaction; <see cref="ReadRemaining"/> reads the answer.</summary>
+    /// <summary>Builds a query for the lease element, which needs no transaction. <see cref="ReadRemaining"/> parses the response.</summary>
     public byte[] LeaseQuestion() => Elements(GetElement, Lease, [Netlink.Attribute(Nested | 1, Key(Protocol()))]);
 
-    /// <summary>As <see cref="LeaseQuestion"/>, for a ticket.</summary>
+    /// <summary>Builds a query for a renewal ticket's set element, like <see cref="LeaseQuestion"/>.</summary>
     public byte[] TicketQuestion(int ticket) =>
         Elements(GetElement, Tickets, [Netlink.Attribute(Nested | 1, Key(RenewalFrames.Address(_kind.AddressBytes, ticket)))]);
 
-    /// <summary>Guards these addresses too.</summary>
+    /// <summary>Builds a message that adds addresses to the guarded set.</summary>
     public byte[] Add(IEnumerable<IPAddress> addresses) => Elements(NewElement, Addresses, Keys(addresses));
 
-    /// <summary>Guards these addresses no longer. Refused when one is not there.</summary>
+    /// <summary>Builds a message that removes addresses from the guarded set. It fails if any of them is missing.</summary>
     public byte[] Remove(IEnumerable<IPAddress> addresses) => Elements(DeleteElement, Addresses, Keys(addresses));
 
     private static byte[] Batch(int type) => Netlink.Message(type, Netlink.Request, [0, 0, 0, Subsystem >> 8]);
@@ -174,11 +174,11 @@ internal sealed class GuardTable
     private byte[] Payload(int addressOffset) =>
         Expression("payload", Number(1, 1), Number(2, 1), Number(3, addressOffset), Number(4, _kind.AddressBytes));
 
-    /// <param name="relation">0: equal; 1: not equal.</param>
+    /// <param name="relation">The comparison operator: 0 for equal, 1 for not equal.</param>
     private static byte[] Compare(int relation, byte[] value) =>
         Expression("cmp", Number(1, 1), Number(2, relation), Netlink.Attribute(Nested | 3, Netlink.Attribute(1, value)));
 
-    /// <param name="operation">0: add the element; 1: also restart its timeout if it exists.</param>
+    /// <param name="operation">0 adds the element. 1 also restarts its timeout if it already exists.</param>
     private static byte[] Store(string set, int operation, int milliseconds) =>
         Expression("dynset", Text(1, set), Number(3, operation), Number(4, 1), Long(6, milliseconds));
 
@@ -192,7 +192,7 @@ internal sealed class GuardTable
 
     private byte[] Set(string name, int number, int keyType, int keyBytes, int flags)
     {
-        byte[] bigEndian = [0, sizeof(int), 2, 0, 0, 0];   // how nft is to print the keys
+        byte[] bigEndian = [0, sizeof(int), 2, 0, 0, 0];   // User data that tells nft the byte order for printing the keys.
         return Message(NewSet, Netlink.Create, Text(2, name), Number(3, flags), Number(4, keyType), Number(5, keyBytes), Number(10, number), Netlink.Attribute(13, bigEndian));
     }
 
@@ -204,7 +204,7 @@ internal sealed class GuardTable
 
     private byte[] Protocol() => [(byte)(_kind.Protocol >> 8), (byte)_kind.Protocol];
 
-    /// <summary>A message about this table. Each asks for an answer: the kernel gives it when the transaction is over.</summary>
+    /// <summary>Builds a message for this table. Each message requests an acknowledgement, which the kernel sends when the transaction ends.</summary>
     private byte[] Message(int type, int flags, params ReadOnlySpan<byte[]> attributes) =>
         Netlink.Message(type, Netlink.Request | Netlink.Acknowledge | flags, [_kind.Number, 0, 0, 0], [Text(1, _name), .. attributes]);
 
@@ -225,6 +225,6 @@ internal sealed class GuardTable
     }
 }
 
-/// <summary>A table of the packet filter as the kernel lists it.</summary>
-/// <param name="Handle">No later table of this boot has it, whatever its name.</param>
+/// <summary>An nftables table as listed by the kernel.</summary>
+/// <param name="Handle">The kernel's ID for the table. It is never reused during this boot, even for a table with the same name.</param>
 internal sealed record FoundTable(byte Family, string Name, ulong Handle);

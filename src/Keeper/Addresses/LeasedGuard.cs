@@ -2,24 +2,24 @@ using System.Net;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>The guard as one address sees it.</summary>
+/// <summary>One virtual IP's handle to the shared nftables guard that blocks it when the lease expires.</summary>
 internal sealed class LeasedGuard(IPAddress address, AddressGuard guard, AddressGuards guards)
 {
-    /// <summary>Milliseconds for which the address may still answer here; 0: not any more. No system call.</summary>
+    /// <summary>The milliseconds for which the address may still pass traffic on this node, or 0 if the lease has expired. Makes no system call.</summary>
     public long RestMilliseconds => guard.RestMilliseconds;
 
-    /// <summary>The lease is over. The kernel closes the address at this very moment by itself.</summary>
+    /// <summary>Marks the lease as expired. The kernel blocks the address at the same moment on its own, through the timeout.</summary>
     public void LetGo() => guard.LetGo();
 
-    /// <summary>Returns when the kernel guards the address, which may then be given to this machine.</summary>
-    /// <exception cref="ResourceException">It does not, or the lease is over.</exception>
-    public Task MakeAsync() => guard.RestMilliseconds > 0 ? guards.ChangeAsync(guard, [address], isWanted: true) : throw new ResourceException("the lease ended before the address could be guarded");
+    /// <summary>Adds the address to the guard. Only after this completes may the address be configured on an interface.</summary>
+    /// <exception cref="ResourceException">The kernel rejected the guard, or the lease has expired.</exception>
+    public Task MakeAsync() => guard.RestMilliseconds > 0 ? guards.ChangeAsync(guard, [address], isWanted: true) : throw new ResourceException("the lease expired before the address's nftables guard was installed");
 
-    /// <summary>Returns when the kernel refuses to go on with the guard.</summary>
-    /// <exception cref="ResourceException">Always: with the reason.</exception>
+    /// <summary>Waits until the kernel rejects an update of the guard, then throws.</summary>
+    /// <exception cref="ResourceException">The guard has failed. The message gives the reason.</exception>
     public async Task KeepOpenAsync(CancellationToken cancellationToken) => throw new ResourceException(await guard.Lost.WaitAsync(cancellationToken));
 
-    /// <summary>Removes it.</summary>
-    /// <exception cref="ResourceException">It is still there.</exception>
+    /// <summary>Removes the address from the guard.</summary>
+    /// <exception cref="ResourceException">The address could not be removed.</exception>
     public Task RemoveAsync() => guards.ChangeAsync(guard, [address], isWanted: false);
 }

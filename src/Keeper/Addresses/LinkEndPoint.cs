@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>The address of a packet socket (<c>struct sockaddr_ll</c>).</summary>
-/// <param name="protocol">The Ethernet type that the socket receives; 0 for none.</param>
+/// <param name="protocol">The EtherType that the socket receives, or 0 to receive nothing.</param>
 /// <param name="card">The index of the interface.</param>
 internal sealed class LinkEndPoint(ushort protocol, int card) : EndPoint
 {

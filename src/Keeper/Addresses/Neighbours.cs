@@ -5,10 +5,10 @@ using System.Threading.Channels;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>What this machine asks and tells its neighbours about one address, and who else says that he has it. Claims are heard from the moment it is made.</summary>
+/// <summary>Sends ARP or neighbour discovery probes and announcements for one address, and collects conflicting claims from other hosts. Claims are collected from construction onwards.</summary>
 internal sealed class Neighbours : IDisposable
 {
-    /// <summary>Claims that wait; of more the last ones count.</summary>
+    /// <summary>The maximum number of queued claims. On overflow the oldest is dropped.</summary>
     private const int ClaimsMax = 8;
 
     private readonly Segments _segments;
@@ -17,9 +17,9 @@ internal sealed class Neighbours : IDisposable
     private readonly NeighbourMessages _messages;
     private readonly Channel<string> _claims = Channel.CreateBounded<string>(new BoundedChannelOptions(ClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
-    /// <param name="segments">Those of this process.</param>
-    /// <param name="card">With a hardware address.</param>
-    /// <exception cref="SocketException">The interface is gone, or this process may not.</exception>
+    /// <param name="segments">The keeper's shared listeners, one per interface and address family.</param>
+    /// <param name="card">The interface, which must have a MAC address.</param>
+    /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public Neighbours(Segments segments, NetworkCard card, IPAddress address)
     {
         (_segments, Card, Place) = (segments, card, (card.Index, address.AddressFamily));
@@ -29,7 +29,7 @@ internal sealed class Neighbours : IDisposable
 
     public NetworkCard Card { get; }
 
-    /// <summary>This machine forwards what comes in by the interface. Who is told otherwise takes it out of his list of routers.</summary>
+    /// <summary>Whether IPv6 forwarding is enabled on the interface. Advertising a false value makes neighbours remove this host from their router lists.</summary>
     private bool IsRouter
     {
         get
@@ -40,34 +40,34 @@ internal sealed class Neighbours : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                return false;   // the interface is going
+                return false;   // The interface is being removed.
             }
         }
     }
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The interface index and address family on which this instance listens.</summary>
     public (int Card, AddressFamily Family) Place { get; }
 
-    /// <summary>The last four bytes of the address, by which the kernel chooses what is heard.</summary>
+    /// <summary>The last four bytes of the address, which the kernel's socket filter matches.</summary>
     public uint LastWord => BinaryPrimitives.ReadUInt32BigEndian(_address.AsSpan(^sizeof(uint)));
 
     public bool Is(ReadOnlySpan<byte> address) => address.SequenceEqual(_address);
 
-    /// <summary>Asks all neighbours who has the address.</summary>
+    /// <summary>Sends a probe to all hosts on the link, asking which one has the address.</summary>
     public void Ask() => _segment.SendFrame(_messages.Question());
 
-    /// <summary>Asks one machine whether it still has it, by what <see cref="NextClaimantAsync"/> has said of it. </summary>
+    /// <summary>Probes whether one host still has the address. The host is identified by a MAC address from <see cref="NextClaimantAsync"/>.</summary>
     public void Ask(string claimant) => _segment.SendFrame(_messages.Question(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
 
-    /// <summary>Tells all neighbours that the address is here now, without having been asked.</summary>
+    /// <summary>Announces that this host has the address, by gratuitous ARP or an unsolicited neighbour advertisement.</summary>
     public void Announce()
     {
         if (Place.Family is AddressFamily.InterNetwork) _segment.SendFrame(_messages.ArpAnnouncement());
         else _segment.SendPacket(_messages.NewAnnouncement(IsRouter), NeighbourMessages.AllNodes);
     }
 
-    /// <summary>The hardware address of another machine that has claimed the address since the last call; null: none has.</summary>
-    /// <exception cref="ResourceException">Nothing can be heard any more.</exception>
+    /// <summary>Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public string? Claimant()
     {
         _segment.CatchUp();
@@ -76,23 +76,23 @@ internal sealed class Neighbours : IDisposable
         return last;
     }
 
-    /// <summary>Waits until another machine claims the address.</summary>
-    /// <exception cref="ResourceException">Nothing can be heard any more.</exception>
+    /// <summary>Waits until another host claims the address, and returns its MAC address.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public async Task<string> NextClaimantAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            await _claims.Reader.WaitToReadAsync(cancellationToken);   // throws what it was completed with
+            await _claims.Reader.WaitToReadAsync(cancellationToken);   // Throws the exception that the channel was completed with.
             if (Claimant() is { } claimant) return claimant;
         }
     }
 
-    /// <summary>Another machine claims the address.</summary>
-    /// <param name="hardware">Its hardware address.</param>
+    /// <summary>Records that another host claims the address.</summary>
+    /// <param name="hardware">The MAC address of the claiming host.</param>
     public void Hear(ReadOnlySpan<byte> hardware) =>
         _claims.Writer.TryWrite(string.Join(':', Convert.ToHexStringLower(hardware).Chunk(2).Select(static pair => new string(pair))));
 
-    /// <summary>Nothing can be heard any more.</summary>
+    /// <summary>Fails current and future waits for claims, because the listening socket has failed.</summary>
     public void Lose(ResourceException reason) => _claims.Writer.TryComplete(reason);
 
     public void Dispose() => _segments.Leave(this);

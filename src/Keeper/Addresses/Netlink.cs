@@ -3,8 +3,8 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>A connection to the kernel's network tables. One caller at a time.</summary>
-/// <remarks>Worth keeping where it is used often: the kernel may wait for all processors when one to the packet filter is closed.</remarks>
+/// <summary>A netlink socket for requests to the kernel's routing or netfilter subsystem. Not thread-safe.</summary>
+/// <remarks>Reuse the instance for frequent requests: closing a netfilter socket can block until the kernel has synchronized all CPUs.</remarks>
 internal sealed class Netlink(int protocol) : IDisposable
 {
     public const int Route = 0;
@@ -17,7 +17,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     public const int Append = 0x800;
     public const int Dump = 0x300;
 
-    /// <summary>Bytes before the header of the table.</summary>
+    /// <summary>The size of the netlink message header, which precedes the subsystem's own header.</summary>
     public const int HeaderBytes = 16;
 
     private const int Torn = 0x10;
@@ -31,7 +31,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     private readonly byte[] _answer = new byte[1 << 15];
     private int _number;
 
-    /// <summary>One message: the kernel's header, the one of its table, attributes.</summary>
+    /// <summary>Builds a message from a netlink header, the subsystem's header and attributes.</summary>
     public static byte[] Message(int type, int flags, byte[] header, params ReadOnlySpan<byte[]> attributes)
     {
         byte[] body = [.. header, .. Join(attributes)];
@@ -43,7 +43,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         return message;
     }
 
-    /// <summary>One attribute, filled up to a multiple of four bytes.</summary>
+    /// <summary>Builds an attribute, padded to a multiple of four bytes.</summary>
     public static byte[] Attribute(int type, params ReadOnlySpan<byte[]> contents)
     {
         var content = Join(contents);
@@ -54,7 +54,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         return attribute;
     }
 
-    /// <summary>Attributes of a message or of another attribute, without the marks that the kernel may set in their types.</summary>
+    /// <summary>Parses the attributes of a message or nested attribute, masking out the flag bits in their types.</summary>
     public static IEnumerable<(int Type, ReadOnlyMemory<byte> Value)> Attributes(ReadOnlyMemory<byte> all)
     {
         while (all.Length >= 4 && BinaryPrimitives.ReadUInt16LittleEndian(all.Span) is >= 4 and var length && length <= all.Length)
@@ -64,7 +64,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         }
     }
 
-    /// <summary>The messages that came as one: what the kernel's header says, and what is behind it.</summary>
+    /// <summary>Splits a datagram into messages and returns the header fields and body of each.</summary>
     public static IEnumerable<(int Type, int Flags, int Number, ReadOnlyMemory<byte> Body)> Messages(ReadOnlyMemory<byte> all)
     {
         while (all.Length >= HeaderBytes && BinaryPrimitives.ReadInt32LittleEndian(all.Span) is >= HeaderBytes and var length && length <= all.Length)
@@ -74,15 +74,15 @@ internal sealed class Netlink(int protocol) : IDisposable
         }
     }
 
-    /// <summary>Sends messages as one and waits for the answers; 0, or the first errno. <see cref="Posix.Eintr"/>: a list may lack something, because it was changed meanwhile.</summary>
+    /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Posix.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
     public int Exchange(params ReadOnlySpan<byte[]> messages) => Exchange(static (_, _) => { }, messages);
 
-    /// <param name="answered">Gets the type and the body of each answer that is more than an errno.</param>
+    /// <param name="answered">Called with the type and body of each response that carries data.</param>
     /// <inheritdoc cref="Exchange(ReadOnlySpan{byte[]})"/>
     public int Exchange(Action<int, ReadOnlyMemory<byte>> answered, params ReadOnlySpan<byte[]> messages)
     {
         var (open, isTorn) = (0, false);
-        _number++;   // answers to an earlier exchange that failed may still come
+        _number++;   // A new sequence number filters out late responses to an earlier, failed exchange.
         foreach (var message in messages)
         {
             open += (message[FlagsOffset] & Acknowledge) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & Dump) != Dump ? 0 : 1;
@@ -115,13 +115,13 @@ internal sealed class Netlink(int protocol) : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>A socket to the kernel, which also gets the news of some groups.</summary>
-    /// <exception cref="ResourceException">The kernel gives none.</exception>
+    /// <summary>Opens a netlink socket that also receives the notifications of the given multicast groups.</summary>
+    /// <exception cref="ResourceException">The socket cannot be opened.</exception>
     public static Socket Open(int protocol, int groups)
     {
         var descriptor = Posix.OpenNetlink(protocol, groups);
-        // The base library makes no socket of this family, but works with one.
-        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"the kernel's network tables cannot be reached: {Posix.Describe(Posix.Errno)}");
+        // .NET cannot create a netlink socket, but it can wrap an existing one.
+        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"cannot open a netlink socket: {Posix.Describe(Posix.Errno)}");
     }
 
     private static byte[] Join(ReadOnlySpan<byte[]> parts)

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>One interface of this machine.</summary>
-/// <param name="Index">The kernel's number of it. One that was removed and made again has another.</param>
-/// <param name="Hardware">Its hardware address; empty when it has none of six bytes.</param>
+/// <summary>A network interface of this host.</summary>
+/// <param name="Index">The kernel's interface index. It changes if the interface is removed and recreated.</param>
+/// <param name="Hardware">The MAC address, or empty if the interface has no six-byte hardware address.</param>
 internal sealed record NetworkCard(string Name, int Index, byte[] Hardware)
 {
     private const int ChangeLink = 19;
@@ -18,17 +18,17 @@ internal sealed record NetworkCard(string Name, int Index, byte[] Hardware)
     private const int ByFamily = 26;
     private const int PromoteSecondaries = 20;
 
-    /// <summary>Asks the kernel to give it an address that it does not have.</summary>
+    /// <summary>Builds a netlink request that adds a new address to the interface.</summary>
     public byte[] Addition(IPAddress address, int prefixLength) => Message(NewAddress, Netlink.Create | Netlink.Exclusive, address, prefixLength);
 
-    /// <summary>Asks the kernel to make an address that it has such as <see cref="Addition"/> does.</summary>
+    /// <summary>Builds a netlink request that gives an existing address the settings that <see cref="Addition"/> uses.</summary>
     public byte[] Amendment(IPAddress address, int prefixLength) => Message(NewAddress, Replace, address, prefixLength);
 
-    /// <summary>Asks the kernel to take an address away.</summary>
+    /// <summary>Builds a netlink request that removes an address from the interface.</summary>
     public byte[] Removal(IPAddress address, int prefixLength) => Message(DeleteAddress, 0, address, prefixLength);
 
-    /// <summary>Asks the kernel to leave the other addresses of a network when the first one goes. Otherwise it takes them away too, and moving one address removes another.</summary>
-    /// <remarks>It is what <c>net.ipv4.conf.NAME.promote_secondaries</c> sets, but works where /proc/sys is read-only.</remarks>
+    /// <summary>Builds a netlink request that enables promote_secondaries. Without it, removing a subnet's primary address also removes its other addresses, so moving one virtual IP would delete another.</summary>
+    /// <remarks>This is equivalent to setting <c>net.ipv4.conf.NAME.promote_secondaries</c>, but also works when /proc/sys is read-only.</remarks>
     public byte[] Promotion()
     {
         var header = new byte[16];
@@ -44,7 +44,7 @@ internal sealed record NetworkCard(string Name, int Index, byte[] Hardware)
         var header = new byte[8];
         (header[0], header[1], header[2]) = ((byte)(isOld ? 2 : 10), (byte)prefixLength, isOld ? (byte)0 : WithoutDuplicateDetection);
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(4), Index);
-        // Of several addresses the kernel prefers the last one for what this machine sends. That would break when the address moves, so it is never preferred, though valid for ever.
+        // The kernel prefers the newest IPv6 address as the source of outgoing connections, which would break on failover. So the preferred lifetime is 0 and the valid lifetime is infinite.
         byte[] lifetimes = [0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 0, 0, 0];
         return Netlink.Message(type, Netlink.Request | Netlink.Acknowledge | flags, header,
             [Netlink.Attribute(1, address.GetAddressBytes()), Netlink.Attribute(2, address.GetAddressBytes()), .. isOld ? Array.Empty<byte[]>() : [Netlink.Attribute(Lifetimes, lifetimes)]]);

@@ -1,12 +1,12 @@
 namespace Membership.Keeper.Addresses;
 
-/// <summary>The packet filter of the kernel, and whether somebody else has changed it. One caller at a time.</summary>
+/// <summary>A connection to the kernel's nftables that also detects rule set changes made by other programs. Not thread-safe.</summary>
 internal sealed class PacketFilter : IDisposable
 {
     private readonly Netlink _kernel = new(Netlink.Netfilter);
     private uint _changes;
 
-    /// <summary>Somebody else may have changed it since the last call.</summary>
+    /// <summary>Returns whether another program may have changed the rule set since the last call.</summary>
     public bool IsChangedByOthers()
     {
         var before = _changes;
@@ -14,7 +14,7 @@ internal sealed class PacketFilter : IDisposable
         return errno != 0 || _changes != before;
     }
 
-    /// <summary>Carries out a transaction; 0, or the errno with which the kernel refuses it.</summary>
+    /// <summary>Commits a transaction. Returns 0, or the errno with which the kernel rejected it.</summary>
     public int Commit(byte[][] transaction)
     {
         var errno = _kernel.Exchange(transaction);
@@ -22,7 +22,7 @@ internal sealed class PacketFilter : IDisposable
         return errno;
     }
 
-    /// <summary>All tables, of whomever; null: the kernel cannot list them now, and they are to be asked for again.</summary>
+    /// <summary>Lists all nftables tables, whoever owns them. Returns null if the listing failed and must be retried.</summary>
     public IReadOnlyList<FoundTable>? Tables()
     {
         List<FoundTable> tables = [];
@@ -31,7 +31,7 @@ internal sealed class PacketFilter : IDisposable
         return null;
     }
 
-    /// <summary>The milliseconds until an element of a set expires; null if it is not there.</summary>
+    /// <summary>Returns the milliseconds until a set element expires, or null if the element does not exist.</summary>
     public long? Remaining(byte[] question)
     {
         long? remaining = null;

@@ -3,11 +3,9 @@ using System.Security.Cryptography;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Renews the lease of one guard table by frames on the loopback interface, so that the rule set does not change.</summary>
+/// <summary>Renews the lease timeout of one guard table by sending frames on the loopback interface, which leaves the rule set unchanged.</summary>
 /// <remarks>
-/// A renewal carries a ticket that the kernel had before the remaining lease was read, and selects a timeout that is shorter than the
-/// remaining lease by at least the ticket's lifetime. The kernel ignores a frame whose ticket has expired. So however long a frame is
-/// delayed, the timeout that it starts ends no later than the lease. One caller at a time.
+/// Each renewal carries a short-lived ticket, which is registered in the kernel before the remaining lease is read. The renewal selects a timeout that is shorter than the remaining lease by at least the ticket's lifetime. The kernel ignores a frame whose ticket has expired. So however long a frame is delayed, the timeout that it starts ends no later than the lease. Not thread-safe.
 /// </remarks>
 internal sealed class PacketRenewal : IDisposable
 {
@@ -15,7 +13,7 @@ internal sealed class PacketRenewal : IDisposable
     private const int MarkOption = 36;   // SO_MARK, which needs CAP_NET_ADMIN or CAP_NET_RAW
     private const int AttemptsMax = 3;
 
-    /// <summary>The kernel counts timeouts in ticks of up to this length.</summary>
+    /// <summary>The longest kernel timer tick, which limits the precision of timeouts.</summary>
     private const int TickMilliseconds = 10;
 
     private readonly PacketFilter _filter;
@@ -25,14 +23,14 @@ internal sealed class PacketRenewal : IDisposable
 
     private PacketRenewal(PacketFilter filter, GuardTable table, Socket socket) => (_filter, _table, _socket) = (filter, table, socket);
 
-    /// <summary>Adds the rules for renewals to a table that has none yet.</summary>
-    /// <exception cref="ResourceException">The kernel lacks what is needed.</exception>
+    /// <summary>Adds the renewal rules to a table that does not have them yet.</summary>
+    /// <exception cref="ResourceException">The kernel does not support packet-based renewal.</exception>
     public static PacketRenewal Install(PacketFilter filter, GuardTable table)
     {
         Socket? socket = null;
         try
         {
-            // The mark also keeps apart the frames for different tables, of this keeper or another.
+            // The random packet mark also separates the frames of different tables, including those of other keepers.
             var mark = RandomNumberGenerator.GetInt32(1 << 16, int.MaxValue);
             socket = new Socket(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
             socket.SetRawSocketOption(SocketLevel, MarkOption, BitConverter.GetBytes(mark));
@@ -48,9 +46,9 @@ internal sealed class PacketRenewal : IDisposable
         }
     }
 
-    /// <summary>False if the kernel has not taken the renewal, for example because the table's lease is over.</summary>
-    /// <param name="rest">Reads the milliseconds that remain of the lease.</param>
-    /// <param name="limit">The longest timeout to select.</param>
+    /// <summary>Tries to renew the table's timeout. Returns false if the kernel did not apply the renewal, for example because the timeout had expired.</summary>
+    /// <param name="rest">Returns the remaining lease in milliseconds.</param>
+    /// <param name="limit">The longest timeout to select, in milliseconds.</param>
     public bool TryRenew(Func<long> rest, long limit)
     {
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
@@ -63,11 +61,11 @@ internal sealed class PacketRenewal : IDisposable
         return false;
     }
 
-    /// <summary>Returns a ticket that the kernel already has; null if its frame has not arrived or it has expired.</summary>
+    /// <summary>Issues a ticket and confirms that the kernel has it. Returns null if its frame has not arrived or the ticket has already expired.</summary>
     public int? TryIssue() =>
         Send(++_ticket, RenewalFrames.Issue) && _filter.Remaining(_table.TicketQuestion(_ticket)) is not null ? _ticket : null;
 
-    /// <summary>Restarts the lease with the timeout of this step, and checks that the kernel has done so.</summary>
+    /// <summary>Uses a ticket to restart the lease element with the given step's timeout, and verifies that the kernel applied it.</summary>
     public bool TryRedeem(int ticket, int step)
     {
         var sent = TimeProvider.System.GetTimestamp();

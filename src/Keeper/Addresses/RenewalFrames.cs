@@ -2,29 +2,29 @@ using System.Buffers.Binary;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>The frames that renew a guard table from the packet path, and the timeouts that they can select.</summary>
-/// <remarks>A frame's source address is its ticket. Its target address is a step: <see cref="Issue"/>, or one of the timeouts.</remarks>
+/// <summary>Builds the loopback frames that renew a guard table, and defines the timeouts that they can select.</summary>
+/// <remarks>A frame's source address encodes its ticket. Its destination address encodes a step: either <see cref="Issue"/> or the number of a timeout.</remarks>
 internal static class RenewalFrames
 {
-    /// <summary>How long a ticket is valid, and so the longest delay after which a renewal still takes effect.</summary>
+    /// <summary>The lifetime of a ticket, which is also the longest delay after which a renewal frame still takes effect.</summary>
     public const int TicketMilliseconds = 20;
 
-    /// <summary>The step that issues a ticket.</summary>
+    /// <summary>The step number that issues a ticket instead of selecting a timeout.</summary>
     public const int Issue = 0;
 
     private const int TimeoutMin = 20;
     private const int TimeoutMax = 120_000;
     private const int EthernetBytes = 14;
-    private const byte Experimental = 253;   // an IP protocol number of RFC 3692
+    private const byte Experimental = 253;   // An IP protocol number reserved for experiments (RFC 3692).
 
-    /// <summary>In milliseconds, each a fifth longer than the one before. The step of a timeout is its index plus one.</summary>
+    /// <summary>The selectable timeouts in milliseconds, each 20% longer than the previous one. A timeout's step number is its index plus one.</summary>
     public static IReadOnlyList<int> Timeouts { get; } = [.. Ladder()];
 
-    /// <summary>The step with the longest timeout within this limit; null if all are longer.</summary>
+    /// <summary>Returns the step with the longest timeout that does not exceed the limit, or null if all timeouts exceed it.</summary>
     public static int? StepWithin(long milliseconds) =>
         Timeouts.Count(timeout => timeout <= milliseconds) is > 0 and var step ? step : null;
 
-    /// <summary>A ticket or a step as an address that never leaves a host: in 127.0.0.0/8, or in the discard prefix 100::/64.</summary>
+    /// <summary>Encodes a ticket or step number as an address that never leaves the host: in 127.0.0.0/8 or the discard prefix 100::/64.</summary>
     public static byte[] Address(int bytes, int number)
     {
         var address = new byte[bytes];
@@ -33,7 +33,7 @@ internal static class RenewalFrames
         return address;
     }
 
-    /// <summary>A frame for the loopback interface, just valid enough to reach the first hook of its protocol.</summary>
+    /// <summary>Builds a minimal loopback frame that is just valid enough to reach the first netfilter hook of its protocol.</summary>
     public static byte[] Frame(ushort protocol, int ticket, int step)
     {
         byte[] packet = protocol switch

@@ -4,13 +4,13 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>The network at one interface, heard and spoken to for all addresses of one kind: the kernel looks at each frame once for each socket that listens.</summary>
+/// <summary>Sends and receives ARP or neighbour discovery messages on one interface for all addresses of one family. The socket is shared because the kernel filters each frame once per listening socket.</summary>
 internal sealed class Segment : IDisposable
 {
     private const int FrameBytesMax = 1514;
     private const int HardwareBytes = 6;
 
-    // Places in a frame: who sent it; of ARP who says that he has which address; of IPv6 protocol, hops, message and the address that it is about.
+    // Frame offsets: the source MAC; for ARP, the sender's MAC and IP; for IPv6, the next header, hop limit, ICMPv6 type and target address.
     private const int SourceOffset = 6;
     private const int SenderHardwareOffset = 22, SenderOffset = 28;
     private const int ProtocolOffset = 20, HopsOffset = 21, MessageOffset = 54, TargetOffset = 62;
@@ -20,16 +20,16 @@ internal sealed class Segment : IDisposable
     private readonly Func<ReadOnlyMemory<byte>, bool> _isOwn;
     private readonly bool _isOld;
     private readonly FrameSocket _link;
-    private readonly Socket? _packets;   // of IPv6, which pass the packet filter on their way out
+    private readonly Socket? _packets;   // Sends IPv6 packets, which pass through nftables on the way out.
     private readonly Task _listening;
     private readonly Lock _gate = new();
     private readonly byte[] _frame = new byte[FrameBytesMax];
     private ImmutableArray<Neighbours> _listeners = [];
 
-    /// <param name="card">With a hardware address.</param>
-    /// <param name="family">Of the addresses.</param>
-    /// <param name="isOwn">Says whether a hardware address is that of an interface of this machine, whichever.</param>
-    /// <exception cref="SocketException">The interface is gone, or this process may not.</exception>
+    /// <param name="card">The interface, which must have a MAC address.</param>
+    /// <param name="family">The address family to handle.</param>
+    /// <param name="isOwn">Returns whether a MAC address belongs to any interface of this host.</param>
+    /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public Segment(NetworkCard card, AddressFamily family, Func<ReadOnlyMemory<byte>, bool> isOwn)
     {
         (_card, _isOwn, _isOld) = (card, isOwn, family is AddressFamily.InterNetwork);
@@ -41,28 +41,28 @@ internal sealed class Segment : IDisposable
         _listening = ListenAsync();
     }
 
-    /// <summary>It hears nothing any more, and has told its listeners why.</summary>
+    /// <summary>Whether the receive loop has ended. The subscribers have then been notified of the error.</summary>
     public bool IsDeaf => _listening.IsCompleted;
 
-    /// <summary>These are told who claims their addresses, from now on.</summary>
-    /// <exception cref="SocketException">The kernel has no memory for it.</exception>
+    /// <summary>The subscribers that are notified when another host claims their address. Setting this updates the socket filter.</summary>
+    /// <exception cref="SocketException">The kernel has no memory for the filter.</exception>
     public ImmutableArray<Neighbours> Listeners
     {
         get => _listeners;
         set
         {
-            _listeners = value;   // first: what the socket hears must have somebody who takes it
+            _listeners = value;   // Set before the filter, so that every accepted frame has a subscriber.
             _link.Hear([.. value.Select(static each => each.LastWord).Distinct()]);
         }
     }
 
-    /// <summary>Sends a frame as it is.</summary>
-    /// <exception cref="SocketException">The interface is down or gone.</exception>
+    /// <summary>Sends a raw Ethernet frame.</summary>
+    /// <exception cref="SocketException">The interface is down or no longer exists.</exception>
     public void SendFrame(ReadOnlySpan<byte> frame) => _link.Send(frame);
 
-    /// <summary>Sends a packet of IPv6 to a group of this network.</summary>
+    /// <summary>Sends an IPv6 packet to a multicast group on this link.</summary>
     /// <inheritdoc cref="SendFrame"/>
-    public void SendPacket(ReadOnlySpan<byte> packet, IPAddress group) => _packets!.SendTo(packet, new IPEndPoint(new IPAddress(group.GetAddressBytes(), _card.Index), 0));   // whoever has such packets has such addresses
+    public void SendPacket(ReadOnlySpan<byte> packet, IPAddress group) => _packets!.SendTo(packet, new IPEndPoint(new IPAddress(group.GetAddressBytes(), _card.Index), 0));   // Only called for IPv6, where the socket exists.
 
     public void Dispose()
     {
@@ -70,8 +70,8 @@ internal sealed class Segment : IDisposable
         _packets?.Dispose();
     }
 
-    /// <summary>Tells the listeners all that has come until now. Whoever decides by it does not wait for a busy processor to do so.</summary>
-    /// <exception cref="ResourceException">Nothing can be heard any more.</exception>
+    /// <summary>Dispatches all frames received so far. Callers use this before a decision, so that they do not depend on the background loop getting CPU time.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public void CatchUp()
     {
         try
@@ -83,7 +83,7 @@ internal sealed class Segment : IDisposable
         }
         catch (SocketException e)
         {
-            throw new ResourceException($"the neighbours on {_card.Name} cannot be heard any more: {e.Message}");
+            throw new ResourceException($"cannot receive ARP or neighbour discovery messages on {_card.Name} any more: {e.Message}");
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class Segment : IDisposable
         }
         catch (Exception e)
         {
-            // Each gives its address back. Nobody is left where the socket was closed.
+            // Each subscriber releases its address. If the socket was closed on purpose, there are no subscribers left.
             foreach (var listener in _listeners) listener.Lose(e as ResourceException ?? new ResourceException(e.Message));
         }
     }
@@ -113,6 +113,6 @@ internal sealed class Segment : IDisposable
         }
     }
 
-    /// <summary>Some networks send back what this machine said, and it may ask on one interface with the address of another one.</summary>
+    /// <summary>Returns whether this host sent the frame. Some networks reflect frames, and the host may send on one interface with the address of another.</summary>
     private bool IsOwn(ReadOnlyMemory<byte> frame) => _isOwn(frame.Slice(SourceOffset, HardwareBytes)) || (_isOld && _isOwn(frame.Slice(SenderHardwareOffset, HardwareBytes)));
 }

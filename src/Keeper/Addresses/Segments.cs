@@ -2,15 +2,15 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>All networks on which this keeper has addresses. Any thread.</summary>
-/// <param name="isOwn">Says whether a hardware address is that of an interface of this machine, whichever.</param>
+/// <summary>The keeper's ARP and neighbour discovery listeners, one per interface and address family in use. Thread-safe.</summary>
+/// <param name="isOwn">Returns whether a MAC address belongs to any interface of this host.</param>
 internal sealed class Segments(Func<ReadOnlyMemory<byte>, bool> isOwn)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(int Card, AddressFamily Family), Segment> _all = [];
 
-    /// <summary>From now on a listener hears who claims its address.</summary>
-    /// <exception cref="SocketException">The interface is gone, or this process may not.</exception>
+    /// <summary>Subscribes to other hosts' claims of an address, opening a listener if necessary.</summary>
+    /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public Segment Join(Neighbours listener)
     {
         lock (_gate)
@@ -21,7 +21,7 @@ internal sealed class Segments(Func<ReadOnlyMemory<byte>, bool> isOwn)
         }
     }
 
-    /// <summary>A listener hears nothing any more.</summary>
+    /// <summary>Removes a subscription, and closes the listener if it was the last one.</summary>
     public void Leave(Neighbours listener)
     {
         lock (_gate)
@@ -30,7 +30,7 @@ internal sealed class Segments(Func<ReadOnlyMemory<byte>, bool> isOwn)
             segment.Listeners = segment.Listeners.Remove(listener);
             if (!segment.Listeners.IsEmpty) return;
             _all.Remove(listener.Place);
-            // The kernel waits for all processors when such a socket is closed; the next owner of an address shall not wait for that.
+            // Close in the background: closing a packet socket waits for all CPUs, which must not delay the failover of the address.
             ThreadPool.QueueUserWorkItem(static idle => idle.Dispose(), segment, preferLocal: false);
         }
     }

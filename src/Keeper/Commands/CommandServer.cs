@@ -2,11 +2,11 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>Listens for commands that run under a lock (<c>mbr lock run</c>). Every user may hand one over; the keeper can do nothing to it but end it, and only what that user could end himself.</summary>
-/// <param name="listener">For every user of the machine.</param>
+/// <summary>Accepts commands that run under a cluster lock (<c>mbr lock run</c>) for supervision. Any user may register one. The keeper can only kill it, and only if that user could kill it too.</summary>
+/// <param name="listener">The listening socket, which every local user can connect to.</param>
 internal sealed class CommandServer(Socket listener, KeeperLog log)
 {
-    /// <summary>Commands at a time; one more has no keeper, but its own guard still.</summary>
+    /// <summary>The maximum number of commands supervised at once. A further command is protected only by its own guard process.</summary>
     private const int CommandsMax = 256;
 
     private const int StackBytes = 256 * 1024;
@@ -15,7 +15,7 @@ internal sealed class CommandServer(Socket listener, KeeperLog log)
 
     private int _commands;
 
-    /// <summary>Begins to listen.</summary>
+    /// <summary>Starts accepting connections on a background thread.</summary>
     public void Start() => new Thread(Accept) { IsBackground = true, Name = "commands" }.Start();
 
     private void Accept()
@@ -30,17 +30,17 @@ internal sealed class CommandServer(Socket listener, KeeperLog log)
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.Interrupted)
             {
-                // A signal came, which another thread handles.
+                // A signal interrupted the call. Another thread handles the signal.
             }
             catch (SocketException e)
             {
-                log.Say($"no further command under a lock is watched over: {e.Message}");
+                log.Say($"cannot accept new mbr lock run commands for supervision: {e.Message}");
                 Thread.Sleep(AcceptAgain);
             }
         }
     }
 
-    /// <summary>A thread of its own: what a user hands over may hold up whoever uses it.</summary>
+    /// <summary>Supervises one command on its own thread, because a descriptor passed by a user could block the thread that uses it.</summary>
     private void Serve(Socket socket)
     {
         try

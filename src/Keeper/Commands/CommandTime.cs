@@ -5,35 +5,35 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>Until when a command may run under its lock: a file in memory that <c>mbr</c> writes, and that those read who end the command when the time is over.</summary>
-/// <remarks>A file and not a message: who was frozen and wakes reads the newest time, and not what was said first meanwhile.</remarks>
+/// <summary>The deadline until which a command may run under its lock, stored in an in-memory file. <c>mbr</c> writes it, and the processes that kill the command at the deadline read it.</summary>
+/// <remarks>A shared file is used instead of messages, so that a reader that was frozen sees the latest deadline and not the oldest queued one.</remarks>
 internal sealed partial class CommandTime(SafeFileHandle file) : IDisposable
 {
     private const uint CloseOnExec = 1;
 
-    /// <summary>The time stands there twice: who reads while it is written sees two, and reads again.</summary>
+    /// <summary>The file size. The deadline is stored twice, so a reader can detect a concurrent write and read again.</summary>
     private const int Bytes = 2 * sizeof(long);
 
     public int Descriptor => (int)file.DangerousGetHandle();
 
-    /// <summary>The moment that comes after so much time, as all processes of a machine count it (CLOCK_MONOTONIC).</summary>
+    /// <summary>Returns the CLOCK_MONOTONIC timestamp that lies the given time in the future. All processes on the host share this clock.</summary>
     public static long After(TimeSpan time) => Stopwatch.GetTimestamp() + (long)(time.TotalSeconds * Stopwatch.Frequency);
 
-    /// <summary>What is left until then.</summary>
+    /// <summary>Returns the time remaining until a CLOCK_MONOTONIC timestamp.</summary>
     public static TimeSpan Until(long moment) => Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), moment);
 
-    /// <summary>Makes one that is over.</summary>
-    /// <exception cref="IOException">The kernel gives none.</exception>
+    /// <summary>Creates the shared file with a deadline that has already passed.</summary>
+    /// <exception cref="IOException">The in-memory file cannot be created.</exception>
     public static CommandTime Create()
     {
         var descriptor = CreateMemoryFile("time of a command", CloseOnExec);
-        if (descriptor < 0) throw new IOException($"no memory to share with another process: {Posix.Describe(Posix.Errno)}");
+        if (descriptor < 0) throw new IOException($"cannot create shared memory for the command's deadline: {Posix.Describe(Posix.Errno)}");
         var time = new CommandTime(new SafeFileHandle(descriptor, ownsHandle: true));
         time.Write(0);
         return time;
     }
 
-    /// <summary>Gives the command time until a moment.</summary>
+    /// <summary>Sets the deadline to a CLOCK_MONOTONIC timestamp.</summary>
     public void Write(long until)
     {
         Span<byte> bytes = stackalloc byte[Bytes];
@@ -42,7 +42,7 @@ internal sealed partial class CommandTime(SafeFileHandle file) : IDisposable
         RandomAccess.Write(file, bytes, 0);
     }
 
-    /// <summary>Until when it may run.</summary>
+    /// <summary>Reads the deadline as a CLOCK_MONOTONIC timestamp.</summary>
     public long Read()
     {
         Span<byte> bytes = stackalloc byte[Bytes];

@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>Open files and sockets on their way to another process (unix(7), SCM_RIGHTS): the kernel closes them when the last process that has them is done.</summary>
+/// <summary>Passes file descriptors to another process over a Unix socket (unix(7), SCM_RIGHTS). The kernel keeps each file open until the last process closes it.</summary>
 internal static unsafe partial class PassedDescriptors
 {
-    /// <summary>Descriptors that go along with one message.</summary>
+    /// <summary>The maximum number of descriptors in one message.</summary>
     public const int CountMax = 16;
 
     private const int SocketLevel = 1;
@@ -13,10 +13,10 @@ internal static unsafe partial class PassedDescriptors
     private const int CloseOnExecOfReceived = 0x40000000;
     private const int NoSignal = 0x4000;
 
-    /// <summary>A <c>cmsghdr</c> without its data, which is filled up to a multiple of eight bytes.</summary>
+    /// <summary>The size of a <c>cmsghdr</c> without its data. The data is padded to a multiple of eight bytes.</summary>
     private const int HeaderBytes = 16;
 
-    /// <summary>As <c>struct msghdr</c> of 64-bit Linux.</summary>
+    /// <summary>The layout of <c>struct msghdr</c> on 64-bit Linux.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Message
     {
@@ -36,8 +36,8 @@ internal static unsafe partial class PassedDescriptors
         public ulong Length;
     }
 
-    /// <summary>Sends bytes, at least one, and copies of descriptors: the first <see cref="CountMax"/>.</summary>
-    /// <exception cref="IOException">Nobody takes them.</exception>
+    /// <summary>Sends at least one byte, together with duplicates of the first <see cref="CountMax"/> descriptors.</summary>
+    /// <exception cref="IOException">The message could not be sent.</exception>
     public static void Send(int socket, ReadOnlySpan<byte> bytes, IReadOnlyList<int> descriptors)
     {
         var count = Math.Min(descriptors.Count, CountMax);
@@ -52,10 +52,10 @@ internal static unsafe partial class PassedDescriptors
         }
     }
 
-    /// <summary>Waits for what <see cref="Send"/> sends. Programs that are started here do not get the descriptors.</summary>
-    /// <param name="bytes">Takes the bytes.</param>
-    /// <param name="descriptors">Takes the descriptors, which are the caller's to close.</param>
-    /// <returns>How many bytes came; 0: none will come.</returns>
+    /// <summary>Blocks until a message from <see cref="Send"/> arrives. The received descriptors are close-on-exec.</summary>
+    /// <param name="bytes">Receives the message bytes.</param>
+    /// <param name="descriptors">Receives the descriptors. The caller must close them.</param>
+    /// <returns>The number of bytes received, or 0 if the connection was closed or failed.</returns>
     public static int Receive(int socket, Span<byte> bytes, List<int> descriptors)
     {
         var control = stackalloc byte[HeaderBytes + CountMax * sizeof(int)];

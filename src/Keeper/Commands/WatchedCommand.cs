@@ -6,10 +6,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>One command under a lock: a group of processes, the file by which its user can kill that, and until when it may run.</summary>
+/// <summary>Supervises one <c>mbr lock run</c> command, given its cgroup, the <c>cgroup.kill</c> file that its user opened, and its deadline.</summary>
 internal sealed unsafe partial class WatchedCommand : IDisposable
 {
-    /// <summary>Longest name of a group.</summary>
+    /// <summary>The maximum length of a cgroup name in bytes.</summary>
     private const int NameBytesMax = 4096;
 
     private const int AtItself = 0x1000;
@@ -27,34 +27,34 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
 
     private WatchedCommand(Socket socket, List<int> passed, ControlGroup group) => (_socket, _passed, _group) = (socket, passed, group);
 
-    /// <summary>Waits for what <c>mbr</c> hands over: the kill file, the time, and connections that stay open until the group is empty. Null: this is something else.</summary>
+    /// <summary>Receives the registration from <c>mbr</c>: the kill file, the deadline file, and connections to keep open until the cgroup is empty. Returns null if the message is invalid.</summary>
     public static WatchedCommand? Take(Socket socket)
     {
         socket.ReceiveTimeout = (int)GreetingMax.TotalMilliseconds;
         var passed = new List<int>();
         Span<byte> name = stackalloc byte[NameBytesMax];
         var length = PassedDescriptors.Receive((int)socket.Handle, name, passed);
-        // Who may not kill a group cannot open that file for writing; and what is no such file is never written to.
+        // Only a user who may kill the cgroup can open its kill file for writing. The keeper never writes to any other passed file.
         if (passed.Count >= 2 && ControlGroup.Named(Encoding.UTF8.GetString(name[..length])) is { } group && IsSame(passed[0], group.KillFile)) return new WatchedCommand(socket, passed, group);
         Close(passed);
         return null;
     }
 
-    /// <summary>Returns when the group is empty: <c>mbr</c> has said so by closing the connection, or it was killed.</summary>
+    /// <summary>Waits until <c>mbr</c> closes the connection or the deadline passes, then kills whatever is left in the cgroup.</summary>
     public void Watch(KeeperLog log)
     {
         using var time = new CommandTime(new SafeFileHandle(_passed[1], ownsHandle: false));
         var left = TimeSpan.Zero;
         while ((left = CommandTime.Until(Read(time))) > TimeSpan.Zero && !_socket.Poll(left, SelectMode.SelectRead)) ;
         if (IsPopulated()) Kill(log, left);
-        _group.Remove();   // where mbr and its guard were killed, nobody else does
+        _group.Remove();   // If mbr and its guard process were killed, nothing else removes the cgroup.
     }
 
     public void Dispose() => Close(_passed);
 
     private void Kill(KeeperLog log, TimeSpan left)
     {
-        log.Say($"a command under a lock is killed, because {(left > TimeSpan.Zero ? "its mbr is gone" : "its time is over")}: {_group.Path}");
+        log.Say($"killing an mbr lock run command because {(left > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_group.Path}");
         while (IsPopulated() && Kill()) Thread.Sleep(KillAgain);
     }
 
@@ -63,7 +63,7 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
         foreach (var descriptor in descriptors) _ = Posix.Close(descriptor);
     }
 
-    /// <summary>What is no time is over.</summary>
+    /// <summary>Reads the deadline. An unreadable deadline counts as already passed.</summary>
     private static long Read(CommandTime time)
     {
         try
@@ -84,18 +84,18 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
         }
         catch (IOException)
         {
-            return false;   // removed, so it was empty
+            return false;   // The cgroup was removed, so it was empty.
         }
     }
 
-    /// <summary>With the user's own right: through the file that he has opened.</summary>
+    /// <summary>Kills the cgroup through the file that the user opened, and therefore with the user's own permission.</summary>
     private bool Kill()
     {
         var one = (byte)'1';
         return Posix.Write(_passed[0], &one, 1) == 1;
     }
 
-    /// <summary>The descriptor is that file, by whatever name it was opened.</summary>
+    /// <summary>Returns whether the descriptor and the path refer to the same file, by comparing device and inode.</summary>
     private static bool IsSame(int descriptor, string path)
     {
         byte* one = stackalloc byte[StatusBytes], other = stackalloc byte[StatusBytes];

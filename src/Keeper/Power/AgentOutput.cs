@@ -3,19 +3,19 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>What is kept of a fence agent's output. It holds no secret, so it may be logged and sent to other nodes.</summary>
-/// <param name="ReportsOn">The output has the line <c>Status: ON</c>.</param>
-/// <param name="ReportsOff">The output has the line <c>Status: OFF</c>.</param>
-/// <param name="LastLine">The last line that is worth quoting; empty if there is none.</param>
+/// <summary>The relevant parts of a fence agent's output. Secrets are masked, so it is safe to log and to send to other nodes.</summary>
+/// <param name="ReportsOn">Whether the output contains the line <c>Status: ON</c>.</param>
+/// <param name="ReportsOff">Whether the output contains the line <c>Status: OFF</c>.</param>
+/// <param name="LastLine">The last meaningful line, for quoting in messages. Empty if there is none.</param>
 internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, string LastLine)
 {
     private const string Mask = "(secret)";
 
-    /// <summary>Agents print this after the error itself.</summary>
+    /// <summary>A hint that fence agents print after the actual error. It is skipped when choosing the last line.</summary>
     private const string UsageHint = "Please use '-h' for usage";
 
-    /// <summary>Reads standard output and standard error of one call.</summary>
-    /// <param name="secrets">Agents repeat input that they do not understand, and the command lines of their helper programs.</param>
+    /// <summary>Parses the combined standard output and standard error of one agent run.</summary>
+    /// <param name="secrets">The values to mask. Agents echo unrecognized input and the command lines of their helper programs.</param>
     public static AgentOutput Parse(string text, IEnumerable<string> secrets)
     {
         var states = StatusLine().Matches(text).Select(static line => line.Groups["state"].Value.ToUpperInvariant()).ToHashSet();
@@ -25,7 +25,7 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
         return new AgentOutput(states.Contains("ON"), states.Contains("OFF"), OneLine.Of(last, OneLine.WordsMax));
     }
 
-    /// <summary>In one pass and longest first, because one secret may contain another.</summary>
+    /// <summary>Masks all secrets in a single pass, longest first, because one secret may contain another.</summary>
     private static string Masked(string text, IEnumerable<string> secrets)
     {
         var forms = secrets.SelectMany(Forms).Where(static form => form.Length > 0).Distinct()
@@ -34,7 +34,7 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
         return pattern.Length == 0 ? text : Regex.Replace(text, pattern, Mask, RegexOptions.CultureInvariant);
     }
 
-    /// <summary>A secret as it is, trimmed, quoted for a shell in both common ways, in a Python or JSON string, and in a URL.</summary>
+    /// <summary>Returns the forms in which a secret may be printed: verbatim, trimmed, shell-quoted in both common styles, escaped for Python or JSON, and URL-encoded.</summary>
     private static string[] Forms(string secret)
     {
         var escaped = secret.Replace("\\", "\\\\", StringComparison.Ordinal);
@@ -54,7 +54,7 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
     [GeneratedRegex(@"(?im)^[^\S\n]*Status:\s*(?<state>ON|OFF)[^\S\n]*$", RegexOptions.CultureInvariant)]
     private static partial Regex StatusLine();
 
-    /// <summary>The interpreter's format: <c>FILE:LINE: SomeWarning: TEXT</c>, then the indented source line.</summary>
+    /// <summary>Matches a Python warning: <c>FILE:LINE: SomeWarning: TEXT</c>, followed by the indented source line.</summary>
     [GeneratedRegex(@"^\S+:\d+: \w*Warning: .*(\n  .*)?", RegexOptions.Multiline | RegexOptions.CultureInvariant)]
     private static partial Regex PythonWarning();
 }

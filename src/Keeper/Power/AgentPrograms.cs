@@ -5,36 +5,36 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>The programs that one order runs, and all that they fork.</summary>
+/// <summary>Runs and tracks the fence agent processes of one fencing operation, including everything they fork.</summary>
 internal sealed class AgentPrograms
 {
     private const string GroupKind = "membership-power-";
     private const string OfAnyOrder = "MEMBERSHIP_POWER";
 
-    /// <summary>A pipe takes so much at once, whoever reads it.</summary>
+    /// <summary>The maximum size of an agent's input. A pipe accepts this much without blocking, even with no reader.</summary>
     private const int InputBytesMax = 4096;
 
-    /// <summary>Ends an agent a little later than this keeper does, also where the keeper is frozen or dead: the other nodes wait a fifth longer than it may take.</summary>
+    /// <summary>The wrapper that kills an agent 10% after its time limit, even if the keeper is frozen or dead. The other nodes wait 20% longer than the limit.</summary>
     private const string Ender = "/usr/bin/timeout";
     private const double EnderFactor = 1.1;
 
-    /// <summary>Whoever does not end though he was killed waits for the kernel, and does nothing any more.</summary>
+    /// <summary>How long to wait for killed processes to exit. One that takes longer is blocked in the kernel and can no longer act.</summary>
     private static readonly TimeSpan KilledMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Agents call programs of the system, and read what these say.</summary>
+    /// <summary>A standard PATH and locale, because fence agents call system programs and parse their output.</summary>
     private static readonly KeyValuePair<string, string>[] Variables = [new("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"), new("LC_ALL", "C")];
 
     private readonly Children _children;
     private readonly ControlGroup? _group;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
-    private readonly ConcurrentQueue<Leader> _leaders = [];   // of all, also of those that have ended
+    private readonly ConcurrentQueue<Leader> _leaders = [];   // The session leader of every run, including those that have exited.
     private readonly string _pipe;
     private int _runs;
     private volatile bool _isOver;
 
-    /// <param name="directory">The keeper's.</param>
-    /// <param name="run">Names this order, among all of this keeper.</param>
+    /// <param name="directory">The keeper's runtime directory.</param>
+    /// <param name="run">The ID of the fencing operation, unique within this keeper.</param>
     public AgentPrograms(string directory, ulong run, Children children)
     {
         _pipe = Path.Combine(directory, $"power-{run}");
@@ -45,23 +45,23 @@ internal sealed class AgentPrograms
         _family = new ProcessFamily(mark, leader: null, _group);
     }
 
-    /// <summary>Nothing may be run any more.</summary>
+    /// <summary>Whether the operation has been aborted, so that no further agent may start.</summary>
     public bool IsOver => _isOver;
 
-    /// <summary>Kills what an earlier keeper of this directory has left: nobody waits for it, and the order that it had may be over.</summary>
+    /// <summary>Kills fence agents left by a previous keeper of this directory. Nothing awaits their results, and their operations may have expired.</summary>
     public static async Task EndEarlierAsync(string directory)
     {
         await KillAsync(new ProcessFamily($"{OfAnyOrder}={Place(directory)}", leader: null, group: null));
         ControlGroup.RemoveAbandoned(GroupKind, []);
     }
 
-    /// <summary>Runs a program for what it says. Without a status: it took too long and was killed.</summary>
-    /// <param name="input">What it reads. No other process sees that.</param>
-    /// <param name="stop">Kills the program before its time limit.</param>
-    /// <exception cref="ResourceException">It cannot be run, or nothing may be run any more.</exception>
+    /// <summary>Runs an agent and returns its exit status and output. The status is null if the agent timed out and was killed.</summary>
+    /// <param name="input">The agent's standard input, which other processes cannot see.</param>
+    /// <param name="stop">Kills the agent before its time limit when cancelled.</param>
+    /// <exception cref="ResourceException">The agent cannot be started, or the operation has been aborted.</exception>
     public async Task<(ExitStatus? How, string Text)> RunAsync(string program, string input, TimeSpan limit, CancellationToken stop)
     {
-        if (_isOver) throw new ResourceException("it was ended");
+        if (_isOver) throw new ResourceException("the fencing operation was aborted");
         var reading = Offer(input);
         try
         {
@@ -75,16 +75,16 @@ internal sealed class AgentPrograms
         }
     }
 
-    /// <summary>Kills what runs, and lets nothing begin any more. Any thread; waits for nobody.</summary>
+    /// <summary>Kills all running agents and prevents new ones from starting. Thread-safe and non-blocking.</summary>
     public void End()
     {
         _isOver = true;
-        Interlocked.MemoryBarrier();   // either this sees a process, or its start sees that it is over
+        Interlocked.MemoryBarrier();   // Either this method sees the new process, or the starting thread sees the flag.
         foreach (var leader in _leaders) leader.Kill();
         if (_group is not null) ProcessFamily.Signal(_group.Keys(), Posix.SignalKill);
     }
 
-    /// <summary>Returns when nothing of all that is left.</summary>
+    /// <summary>Kills all agents and their descendants, waits for them to exit, and removes the cgroup.</summary>
     public async Task EndAllAsync()
     {
         End();
@@ -92,7 +92,7 @@ internal sealed class AgentPrograms
         if (_group is not null) await _group.RemoveAsync();
     }
 
-    /// <summary>Containers that see each other's processes have keepers in folders of the same name, whose orders have the same numbers: none may end the agents of another.</summary>
+    /// <summary>Returns an ID for this keeper that includes the host name. Containers that share a PID namespace can have the same directory and operation IDs, and must not kill each other's agents.</summary>
     private static string Place(string directory) => $"{Environment.MachineName}@{directory}";
 
     private void Began(ProcessKey process)
@@ -105,21 +105,21 @@ internal sealed class AgentPrograms
 
     private static async Task KillAsync(ProcessFamily family) => await Task.WhenAny(family.EndAsync(asks: false, static () => true, static () => { }), Task.Delay(KilledMax));
 
-    /// <summary>The end of a pipe that has the text in it, and nothing after it.</summary>
+    /// <summary>Returns the read end of a pipe that contains the input followed by end-of-file.</summary>
     private static unsafe int Offer(string input)
     {
         var bytes = Encoding.UTF8.GetBytes(input);
-        if (bytes.Length > InputBytesMax) throw new ResourceException($"its parameters take more than {InputBytesMax} bytes");
-        if (!Posix.TryMakePipe(out var reading, out var writing)) throw new ResourceException($"there is no pipe for its parameters: {Posix.Describe(Posix.Errno)}");
+        if (bytes.Length > InputBytesMax) throw new ResourceException($"the fence agent's parameters exceed {InputBytesMax} bytes");
+        if (!Posix.TryMakePipe(out var reading, out var writing)) throw new ResourceException($"cannot create a pipe for the fence agent's parameters: {Posix.Describe(Posix.Errno)}");
         fixed (byte* text = bytes) _ = Posix.Write(writing, text, (nuint)bytes.Length);
         _ = Posix.Close(writing);
         return reading;
     }
 
-    /// <summary>The first process of a program.</summary>
+    /// <summary>The first process of an agent run, which leads its session.</summary>
     private sealed record Leader(ProcessKey Process)
     {
-        /// <summary>With all that is in its session; nobody, if another process has its number by now.</summary>
+        /// <summary>Kills the process and its process group. Does nothing if the PID has been reused.</summary>
         public void Kill()
         {
             if (ProcessEntry.Of(Process.Id)?.Key == Process) _ = Posix.Kill(-Process.Id, Posix.SignalKill);

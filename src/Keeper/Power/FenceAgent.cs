@@ -4,39 +4,39 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>One device as long as an order lasts, through its agent: a program that reads NAME=VALUE lines, as ClusterLabs' fence agents do.</summary>
-/// <param name="until">When its time is over, on the clock of <see cref="LeasePage.Now"/>.</param>
+/// <summary>Controls one fence device during one fencing operation through its agent, a program that reads NAME=VALUE lines like the ClusterLabs fence agents.</summary>
+/// <param name="until">The deadline for this device, on the <see cref="LeasePage.Now"/> clock.</param>
 internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms programs)
 {
-    /// <summary>What a status that says "off" ends with.</summary>
+    /// <summary>The exit code with which a status query reports that the power is off.</summary>
     private const int OffCode = 2;
 
-    /// <summary>Agents that run ipmitool, which waits 10 s for a BMC that ignores its query for cipher suites.</summary>
+    /// <summary>The agents that run ipmitool, which waits 10 s if a BMC ignores its cipher suite query.</summary>
     private static readonly string[] IpmiAgents =
         ["fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_ilo3", "fence_ilo4", "fence_ilo5", "fence_imm"];
 
     private static readonly string[] Places = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    /// <summary>Parameters that tell a device from others of its kind.</summary>
+    /// <summary>The parameters that identify a device in messages.</summary>
     private static readonly string[] PlaceNames = ["ip", "ipaddr", "plug", "port"];
 
-    /// <summary>A device that has another guest at the moment may take one later.</summary>
+    /// <summary>The delay before a failed status query is retried. The device may have been busy with another session.</summary>
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(500);
 
     private readonly string _name = Describe(device);
     private TimeSpan _answersIn;
-    private string? _deed;   // what became of the switch
+    private string? _deed;   // The outcome of the on or off action, for messages.
 
-    /// <summary>Of the device itself, which may have more than one plug.</summary>
+    /// <summary>The network address of the device. Several outlets may share it.</summary>
     public string Address => device.Parameters.GetValueOrDefault("ip") ?? device.Parameters.GetValueOrDefault("ipaddr") ?? "";
 
-    /// <summary>As it said last.</summary>
+    /// <summary>The power state from the latest status query.</summary>
     public PowerState State { get; private set; }
 
-    /// <summary>How that came, for the operator; empty: it has not answered yet.</summary>
+    /// <summary>A description of the latest result for the operator. Empty until the first query has finished.</summary>
     public string Said { get; private set; } = "";
 
-    /// <summary>Asks whether it gives power.</summary>
+    /// <summary>Queries the power state, retrying once if the query fails.</summary>
     public async Task AskAsync()
     {
         if (!await MissesAnswerAsync()) return;
@@ -44,10 +44,9 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         _ = await MissesAnswerAsync();
     }
 
-    /// <summary>Switches the power on or off. The agent's own result is not trusted: only a later status query counts.</summary>
+    /// <summary>Switches the power on or off. The result of that action is not trusted: only a later status query counts.</summary>
     /// <remarks>
-    /// Some agents hang after they have switched, so the status is queried alongside one that still runs when time gets short.
-    /// The agent is killed early only if that query confirms the switch: killed before it has switched, it would achieve nothing.
+    /// Some agents hang after switching the power. If the agent is still running when time gets short, the status is queried concurrently. The agent is killed early only if that query confirms the new state, because killing it before it has switched would achieve nothing.
     /// </remarks>
     public async Task SwitchAsync(bool on)
     {
@@ -66,17 +65,17 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
     {
         try
         {
-            _deed = $"its {action} had not returned yet";
+            _deed = $"action {action} had not returned yet";
             var (how, output) = await RunAsync(action, Left, confirmed);
-            if (!confirmed.IsCancellationRequested) _deed = $"its {action} {Outcome(how, output)}";
+            if (!confirmed.IsCancellationRequested) _deed = $"action {action} {Outcome(how, output)}";
         }
         catch (ResourceException e)
         {
-            _deed = $"its {action} did not run: {e.Message}";
+            _deed = $"action {action} could not be run: {e.Message}";
         }
     }
 
-    /// <summary>Asks once. True: it did not answer, and might if it is asked again.</summary>
+    /// <summary>Runs one status query. Returns true if the query was inconclusive and a retry might succeed.</summary>
     private async Task<bool> MissesAnswerAsync()
     {
         State = PowerState.Unknown;
@@ -85,8 +84,8 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
             var began = TimeProvider.System.GetTimestamp();
             var (how, output) = await RunAsync("status", Left);
             _answersIn = TimeProvider.System.GetElapsedTime(began);
-            if (programs.IsOver) return false;   // it was killed
-            // A script with a mistake, or one without its interpreter's files, ends with 2 as well.
+            if (programs.IsOver) return false;   // The agent was killed because the operation was aborted.
+            // Exit code 2 alone does not prove "off": a broken script, or one whose interpreter files are missing, also exits with 2.
             State = how?.ExitCode == OffCode && output.ReportsOff ? PowerState.Off
                 : how is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
             Tell(StatusText(how, output));
@@ -94,27 +93,27 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         }
         catch (ResourceException e)
         {
-            Tell($"cannot be asked: {e.Message}");
+            Tell($"cannot be queried: {e.Message}");
             return false;
         }
     }
 
     private void Tell(string what) => Said = $"{_name} {what}{(_deed is null ? "" : $" ({_deed})")}";
 
-    /// <summary>Also points out an agent that does not follow the interface, so that a test finds it while the node is still on.</summary>
+    /// <summary>Describes a status result. It also flags an agent that violates the fence agent interface, so that a device test reveals this while the node is still on.</summary>
     private string StatusText(ExitStatus? how, AgentOutput output) => State switch
     {
-        PowerState.Off => "says off",
-        PowerState.On when output.ReportsOn => "says on",
-        PowerState.On when output.ReportsOff => $"says on by exit code 0, but printed \"Status: OFF\": off needs exit code {OffCode}",
+        PowerState.Off => "reports power off",
+        PowerState.On when output.ReportsOn => "reports power on",
+        PowerState.On when output.ReportsOff => $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffCode}",
         PowerState.On =>
-            $"says on, but printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffCode}",
-        _ when how?.ExitCode == OffCode => $"did not print the line \"Status: OFF\", which is required: its status {Outcome(how, output)}",
-        _ => $"does not say whether it gives power: its status {Outcome(how, output)}",
+            $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffCode}",
+        _ when how?.ExitCode == OffCode => $"did not print the required line \"Status: OFF\": the status query {Outcome(how, output)}",
+        _ => $"did not report the power state: the status query {Outcome(how, output)}",
     };
 
     private string Outcome(ExitStatus? how, AgentOutput output) =>
-        $"{how?.ToString() ?? TimedOut}{(output.LastLine.Length > 0 ? $" and said: {output.LastLine}" : "")}";
+        $"{how?.ToString() ?? TimedOut}{(output.LastLine.Length > 0 ? $" and printed: {output.LastLine}" : "")}";
 
     private string TimedOut
     {
@@ -122,14 +121,14 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         {
             var limit = device.TimeoutMs % 1000 == 0 ? $"{device.TimeoutMs / 1000}s" : $"{device.TimeoutMs}ms";
             var mayNeedCipher = IpmiAgents.Contains(Path.GetFileName(device.Agent)) && !device.Parameters.ContainsKey("cipher");
-            var remedy = mayNeedCipher ? "raise it or set cipher: 3 or 17" : "raise it";
-            return $"timed out (off_within is {limit}; if the device is only slow, {remedy})";
+            var remedy = mayNeedCipher ? "increase it or set cipher: 3 or 17" : "increase it";
+            return $"timed out (off_within is {limit}; if the device is just slow, {remedy})";
         }
     }
 
     private TimeSpan Left => TimeSpan.FromMicroseconds(Math.Max(0, until - LeasePage.Now) / 1000);
 
-    /// <summary>Leaves as much time as this device needs for a status query: at least a quarter of the rest, at most half.</summary>
+    /// <summary>Returns how long to wait for the switch before querying the status. It reserves the time that this device needs for a query: between a quarter and half of the remaining time.</summary>
     private TimeSpan TimeBeforeConfirmation(TimeSpan left) =>
         left - new TimeSpan(Math.Clamp((_answersIn * 1.5).Ticks, left.Ticks / 4, left.Ticks / 2));
 
@@ -152,32 +151,32 @@ internal sealed class FenceAgent(PowerDevice device, long until, AgentPrograms p
         return secrets;
     }
 
-    /// <summary>The last value of a name is the one that counts.</summary>
+    /// <summary>Formats the agent's standard input. The action comes last, because the last value of a repeated name wins.</summary>
     private static string Input(string action, IEnumerable<KeyValuePair<string, string>> parameters)
     {
         var lines = new StringBuilder();
         foreach (var (name, value) in parameters)
         {
-            if (name.Length == 0 || name.Any(static letter => !char.IsAsciiLetterOrDigit(letter) && letter is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"{OneLine.Of(name)} cannot be given to an agent: names have letters, digits, '_', '-' and '.', and a value is one line");
+            if (name.Length == 0 || name.Any(static letter => !char.IsAsciiLetterOrDigit(letter) && letter is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"invalid fence agent parameter {OneLine.Of(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
             lines.Append(name).Append('=').Append(Whole(value)).Append('\n');
         }
 
         return lines.Append("action=").Append(action).Append('\n').ToString();
     }
 
-    /// <summary>Agents take blanks from the ends of a line, and quotes from around a value: what has such ends gets quotes to be taken.</summary>
+    /// <summary>Adds quotes to a value that has surrounding spaces or quotes, because fence agents trim spaces and strip one pair of quotes.</summary>
     private static string Whole(string value) =>
         value.StartsWith(' ') || value.EndsWith(' ') || (value.Length > 1 && value.StartsWith('"') && value.EndsWith('"')) ? $"\"{value}\"" : value;
 
     private string Find()
     {
-        if (device.Agent.StartsWith('/')) return File.Exists(device.Agent) ? device.Agent : throw new ResourceException($"there is no program {device.Agent} on this machine");
-        return device.Agent.Contains('/') ? throw new ResourceException($"an agent is a name or a whole path, not {device.Agent}")
+        if (device.Agent.StartsWith('/')) return File.Exists(device.Agent) ? device.Agent : throw new ResourceException($"fence agent {device.Agent} not found on this node");
+        return device.Agent.Contains('/') ? throw new ResourceException($"a fence agent must be a program name or an absolute path, not {device.Agent}")
             : Places.Select(place => Path.Combine(place, device.Agent)).FirstOrDefault(File.Exists)
-                ?? throw new ResourceException($"there is no program {device.Agent} on this machine. Debian has it in the package fence-agents");
+                ?? throw new ResourceException($"fence agent {device.Agent} not found on this node. On Debian, install the package fence-agents");
     }
 
-    /// <summary>As <c>fence_apc (ip 10.0.9.1, plug 3)</c>.</summary>
+    /// <summary>Formats a device name for messages, for example <c>fence_apc (ip 10.0.9.1, plug 3)</c>.</summary>
     private static string Describe(PowerDevice device)
     {
         var place = PlaceNames.Where(device.Parameters.ContainsKey).Select(name => $"{name} {OneLine.Of(device.Parameters[name], 60)}").ToList();

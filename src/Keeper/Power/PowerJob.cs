@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>Why an order ends, as sentences for the operator. Only the order knows whether a device may have heard of it by then.</summary>
+/// <summary>The operator messages for an aborted fencing operation. There are two, because only the operation knows whether it had already contacted a device.</summary>
 internal sealed record StopReason(string BeforeBegin, string AfterBegin)
 {
     public StopReason(string either)
@@ -13,11 +13,11 @@ internal sealed record StopReason(string BeforeBegin, string AfterBegin)
     }
 }
 
-/// <summary>One order about the power of one machine, from its first question to its answer.</summary>
-/// <param name="from">Whoever gave it.</param>
+/// <summary>One fencing operation (status, off or on) for one node, from the first status query to the result.</summary>
+/// <param name="from">The event channel of the daemon that requested the operation.</param>
 internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<KeeperEvent> from)
 {
-    /// <summary>Who hurries waits no longer for other levels when one has said "on".</summary>
+    /// <summary>How long an urgent status query waits for the other fencing levels after one level has reported "on".</summary>
     private static readonly TimeSpan OthersMax = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource<StopReason> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,27 +28,27 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
 
     public ChannelWriter<KeeperEvent> From => from;
 
-    /// <summary>Completes when nothing of it runs any more.</summary>
+    /// <summary>Completes when the operation has finished and its agents have been killed.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>Ends it at once, whatever it is doing. Any thread; waits for nobody.</summary>
+    /// <summary>Aborts the operation immediately, at any stage. Thread-safe and non-blocking.</summary>
     public void Stop(StopReason reason)
     {
         _stopped.TrySetResult(reason);
-        Interlocked.MemoryBarrier();   // either this sees the programs, or they see that it is over
+        Interlocked.MemoryBarrier();   // Either this method sees the agent processes, or RunAsync sees the abort.
         _programs?.End();
     }
 
-    /// <summary>Does it, when an earlier one for the same machine is over.</summary>
-    /// <param name="directory">The keeper's.</param>
-    /// <param name="run">Names it, among all of this keeper.</param>
+    /// <summary>Runs the operation after earlier operations for the same node have finished.</summary>
+    /// <param name="directory">The keeper's runtime directory.</param>
+    /// <param name="run">The ID of the operation, unique within this keeper.</param>
     public async Task<KeeperEvent.Powered> RunAsync(Task earlier, string directory, ulong run, Children children)
     {
         try
         {
             var left = TimeSpan.FromMicroseconds((command.Until - LeasePage.Now) / 1000);
-            if (left <= TimeSpan.Zero) return Nothing("nothing was done: the order came when its time was over, because the keeper had been frozen");
-            if (await Task.WhenAny(earlier, _stopped.Task, Task.Delay(left)) != earlier && !_stopped.Task.IsCompleted) return Nothing("nothing was done: an earlier order for this machine took all the time");
+            if (left <= TimeSpan.Zero) return Nothing("no action was taken: the keeper was frozen and received the fencing request after its deadline");
+            if (await Task.WhenAny(earlier, _stopped.Task, Task.Delay(left)) != earlier && !_stopped.Task.IsCompleted) return Nothing("no action was taken: the request timed out waiting for an earlier fencing operation for this node");
             var programs = new AgentPrograms(directory, run, children);
             _programs = programs;
             Interlocked.MemoryBarrier();
@@ -87,15 +87,15 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
             _ => await PowerOffAsync(Begin),
         };
         List<FenceAgent> answered = [.. asked.Where(static device => device.Said.Length > 0)];
-        programs.End();   // slower ones, and whoever was being asked when it was stopped: nobody may rely on their word
+        programs.End();   // Kill agents that are still running. Their results, and those of aborted queries, must not be used.
         if (_stopped.Task.IsCompleted) return Nothing((await _stopped.Task).AfterBegin);
-        // A device that reports "off" while the node is on has left it running on one supply.
+        // A device that reports "off" while the node is on is also a fault: the node is running on a single power supply.
         var faulty = answered.Where(device => device.State == PowerState.Unknown || (device.State == PowerState.Off && state != PowerState.Off));
         var silent = string.Join("; ", faulty.Select(static device => device.Said));
-        return new KeeperEvent.Powered(command.Number, state, answered.Count == 0 ? "no device is known that cuts its power" : string.Join("; ", answered.Select(static device => device.Said)), silent.Length == 0 ? null : silent);
+        return new KeeperEvent.Powered(command.Number, state, answered.Count == 0 ? "no fence device is known for the node" : string.Join("; ", answered.Select(static device => device.Said)), silent.Length == 0 ? null : silent);
     }
 
-    /// <summary>Levels are alternatives: a machine is off when one of them says so, and when another one says "on" it may have been switched off by the first.</summary>
+    /// <summary>Combines the status of all fencing levels, which are alternatives. The node is off if any level reports off, even if another level reports on.</summary>
     private async Task<PowerState> AskAsync(List<Task<PowerState>> levels)
     {
         var state = PowerState.Unknown;
@@ -111,7 +111,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         return state;
     }
 
-    /// <summary>One level after the other, until one says that the machine is off.</summary>
+    /// <summary>Tries each fencing level in order until one confirms that the node is off.</summary>
     private async Task<PowerState> PowerOffAsync(Func<IReadOnlyList<PowerDevice>, Task<PowerState>> begin)
     {
         var state = PowerState.Unknown;
@@ -125,7 +125,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         return state;
     }
 
-    /// <summary>Any level may have cut the power, so all are switched on, and the result is "on" only if all confirm it.</summary>
+    /// <summary>Switches all fencing levels on, because any of them may have cut the power. The result is "on" only if all levels confirm it.</summary>
     private async Task<PowerState> PowerOnAsync(Func<IReadOnlyList<PowerDevice>, Task<PowerState>> begin)
     {
         List<PowerState> levels = [];
@@ -140,7 +140,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         await EachAsync(devices, static device => device.AskAsync());
         List<FenceAgent> toSwitch = command.Action switch
         {
-            // A supply that is cut while the other one cannot be reached ends nothing, and would be missed later.
+            // Switch off only if every device responds. Cutting one supply while another is unreachable does not fence the node, and only costs it redundancy.
             PowerAction.Off when devices.All(static device => device.State != PowerState.Unknown) => [.. devices.Where(static device => device.State == PowerState.On)],
             PowerAction.On => [.. devices.Where(static device => device.State == PowerState.Off)],
             _ => [],
@@ -148,12 +148,12 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
         if (toSwitch.Count > 0)
         {
             await EachAsync(toSwitch, device => device.SwitchAsync(on: command.Action == PowerAction.On));
-            // Several devices are all queried again, and only now: they have to be off at the same time.
+            // With several devices, query all of them again after the last switch: they must be off at the same time.
             var isConfirmed = devices is [var only] && only.State == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
             if (!isConfirmed) await EachAsync(devices, static device => device.AskAsync());
         }
 
-        // Who asks wants to know whether this level can switch the machine off, which takes all of its devices.
+        // A status query must show whether this level can fence the node, which requires all of its devices.
         if (command.Action == PowerAction.Status && devices.Any(static device => device.State == PowerState.Unknown)) return PowerState.Unknown;
         if (command.Action == PowerAction.On && devices.Any(device => device.State != devices[0].State)) return PowerState.Unknown;
         return devices.Any(static device => device.State == PowerState.On) ? PowerState.On
@@ -161,7 +161,7 @@ internal sealed class PowerJob(KeeperCommand.Power command, ChannelWriter<Keeper
             : PowerState.Unknown;
     }
 
-    /// <summary>Side by side, but one after the other at the same address: many power strips take one guest at a time.</summary>
+    /// <summary>Runs an action on all devices concurrently, but sequentially for devices with the same address, because many PDUs accept only one session at a time.</summary>
     private static Task EachAsync(List<FenceAgent> devices, Func<FenceAgent, Task> act) => Task.WhenAll(devices.GroupBy(static device => device.Address).Select(async neighbours =>
     {
         foreach (var device in neighbours) await act(device);

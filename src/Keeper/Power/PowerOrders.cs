@@ -4,13 +4,13 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Power;
 
-/// <summary>All orders about the power of other machines: one at a time for each machine, none beyond its own time, and none beyond the lease by which it was given.</summary>
+/// <summary>Executes fencing operations, one at a time for each target node. An operation never outlasts its deadline or the lease under which it was requested.</summary>
 internal sealed class PowerOrders
 {
-    /// <summary>At the same time; one more is refused.</summary>
+    /// <summary>The maximum number of concurrent fencing operations. Further requests are rejected.</summary>
     private const int OrdersMax = 64;
 
-    private static readonly StopReason LeaseIsOver = new("nothing was done: this node's lease is over", "was ended in the middle: this node's lease is over");
+    private static readonly StopReason LeaseIsOver = new("no action was taken: this node's lease has expired", "was aborted while in progress: this node's lease has expired");
 
     private readonly string _directory;
     private readonly LeaseWatch _lease;
@@ -18,17 +18,17 @@ internal sealed class PowerOrders
     private readonly KeeperLog _log;
     private readonly Lock _gate = new();
     private readonly List<PowerJob> _running = [];
-    private readonly Dictionary<string, PowerJob> _last = [];   // by the machine
+    private readonly Dictionary<string, PowerJob> _last = [];   // The latest operation for each target node.
     private ulong _runs;
 
-    /// <param name="directory">The keeper's.</param>
+    /// <param name="directory">The keeper's runtime directory.</param>
     public PowerOrders(string directory, LeaseWatch lease, Children children, KeeperLog log)
     {
         (_directory, _lease, _children, _log) = (directory, lease, children, log);
         lease.Ended += LetGo;
     }
 
-    /// <summary>Something goes on that has to end with the lease.</summary>
+    /// <summary>Whether an operation is running that must be aborted when the lease expires.</summary>
     public bool IsLeased
     {
         get
@@ -37,35 +37,35 @@ internal sealed class PowerOrders
         }
     }
 
-    /// <summary>Kills what an earlier keeper has left.</summary>
+    /// <summary>Kills fence agents left running by a previous keeper.</summary>
     public Task EndEarlierAsync() => AgentPrograms.EndEarlierAsync(_directory);
 
-    /// <summary>Does what is ordered, and answers. The same order again is not done again, and not answered.</summary>
-    /// <param name="from">Takes the answer, if it is still there.</param>
+    /// <summary>Executes a fencing command and sends the result. A duplicate of the node's latest command is ignored and gets no response.</summary>
+    /// <param name="from">Receives the result, if the connection is still open.</param>
     public async Task AnswerAsync(KeeperCommand.Power command, ChannelWriter<KeeperEvent> from)
     {
         var order = new PowerJob(command, from);
         if (!TryAdd(order, out var earlier, out var run)) return;
-        // Nobody waits for the answer to a question when the machine is to be switched.
-        if (command.Action != PowerAction.Status) Stop(each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status, new StopReason("the question gave way to an order to switch this machine"));
+        // An on or off request supersedes pending status queries for the same node.
+        if (command.Action != PowerAction.Status) Stop(each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status, new StopReason("the status query was superseded by a request to switch the node's power"));
         _lease.Wake();
-        // Looked at when its end is watched for: an end in between is seen by one of the two.
+        // Check the lease after waking the lease monitor, so that an expiry in between is caught by one of the two.
         if (!IsCovered(order)) order.Stop(LeaseIsOver);
         var running = order.RunAsync(earlier, _directory, run, _children);
         await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Remove(order);   // also after an exception, or it would count against OrdersMax for ever
+        Remove(order);   // Also after an exception, or the job would count against OperationsMax forever.
         var answer = await running;
-        if (command.Action != PowerAction.Status || answer.Silent is not null) _log.Say($"power of {command.Node}: {command.Action}: {answer.State}: {answer.Reason}");
+        if (command.Action != PowerAction.Status || answer.Silent is not null) _log.Say($"fencing {command.Node}: action {command.Action}, power state {answer.State}: {answer.Reason}");
         from.TryWrite(answer);
     }
 
-    /// <summary>Nobody hears the answers any more. What the cluster ordered goes on as long as the lease does.</summary>
-    public void Lose(ChannelWriter<KeeperEvent> from) => Stop(order => order.From == from && order.Command.Breaks is null, new StopReason("who asked is gone"));
+    /// <summary>Aborts the operator-requested operations of a closed connection. Operations requested by the cluster continue while the lease is valid.</summary>
+    public void Lose(ChannelWriter<KeeperEvent> from) => Stop(order => order.From == from && order.Command.Breaks is null, new StopReason("the requester disconnected"));
 
-    /// <summary>The keeper ends.</summary>
+    /// <summary>Aborts all operations because the keeper is shutting down, and waits for them to finish.</summary>
     public Task EndAsync()
     {
-        Stop(static _ => true, new StopReason("the keeper ends"));
+        Stop(static _ => true, new StopReason("the keeper is shutting down"));
         lock (_gate) return Task.WhenAll(_running.Select(static order => order.Ended));
     }
 
@@ -78,7 +78,7 @@ internal sealed class PowerOrders
             if (_last.TryGetValue(node, out var last) && last.From == order.From && last.Command.Number == number) return false;
             if (_running.Count >= OrdersMax)
             {
-                order.From.TryWrite(new KeeperEvent.Powered(number, PowerState.Unknown, $"nothing was done: {OrdersMax} other orders go on"));
+                order.From.TryWrite(new KeeperEvent.Powered(number, PowerState.Unknown, $"no action was taken: {OrdersMax} other fencing operations are in progress"));
                 return false;
             }
 
@@ -96,14 +96,14 @@ internal sealed class PowerOrders
 
     private bool IsCovered(PowerJob order) => order.Command.Breaks is not { } breaks || _lease.Lasts(breaks);
 
-    /// <summary>Of the thread that watches the lease.</summary>
+    /// <summary>Aborts the operations that the lease no longer covers. Called on the lease monitor's thread.</summary>
     private void LetGo() => Stop(order => !IsCovered(order), LeaseIsOver);
 
     private void Stop(Func<PowerJob, bool> which, StopReason reason)
     {
         List<PowerJob> found;
         lock (_gate) found = [.. _running.Where(which)];
-        found.Reverse();   // those that wait first: the end of an earlier one would let them begin
+        found.Reverse();   // Abort queued operations first, or aborting an earlier one would let them start.
         foreach (var order in found) order.Stop(reason);
     }
 }

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Takes what short-lived programs answer, one after the other. In a pipe, so that no full disk changes the answer.</summary>
+/// <summary>Runs short-lived commands one at a time and captures their output. It uses a named pipe, so that a full disk cannot affect the output.</summary>
 internal sealed class AnswerPipe : IDisposable
 {
-    /// <summary>Of a longer answer only the end is kept.</summary>
+    /// <summary>The maximum captured output in bytes. If a command prints more, only the end is kept.</summary>
     private const int AnswerBytesMax = 1 << 20;
 
     private const int PieceBytes = 64 * 1024;
@@ -13,19 +13,19 @@ internal sealed class AnswerPipe : IDisposable
     private readonly int _pipe;
     private readonly List<byte> _answer = [];
 
-    /// <summary>Makes the pipe if it is not there, and opens it.</summary>
-    /// <exception cref="ResourceException">It cannot be made.</exception>
+    /// <summary>Opens the named pipe, creating it if necessary.</summary>
+    /// <exception cref="ResourceException">The pipe cannot be created.</exception>
     public AnswerPipe(string path) => (Path, _pipe) = (path, NamedPipe.Open(path));
 
-    /// <summary>Where programs open it.</summary>
+    /// <summary>The path at which commands open the pipe.</summary>
     public string Path { get; }
 
-    /// <summary>Runs a program for what it says. Without a status: it took too long, or nobody wants to know any more, and was killed.</summary>
-    /// <param name="started">Hears of its process at once.</param>
-    /// <exception cref="ResourceException">It cannot be executed.</exception>
+    /// <summary>Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or cancellation.</summary>
+    /// <param name="started">Called with the new process as soon as it has started.</param>
+    /// <exception cref="ResourceException">The command cannot be executed.</exception>
     public async Task<(ExitStatus? How, string Text)> AskAsync(Children children, ProgramStart program, TimeSpan limit, Action<ProcessKey>? started = null, CancellationToken cancellationToken = default)
     {
-        _ = Take();   // of one that hung and was killed
+        _ = Take();   // Discard output left by an earlier command that hung and was killed.
         _answer.Clear();
         var (process, ended) = children.Start(program with { Output = Path });
         started?.Invoke(process);
@@ -49,7 +49,7 @@ internal sealed class AnswerPipe : IDisposable
         File.Delete(Path);
     }
 
-    /// <summary>Reads what was printed since the last call; returns how many bytes that were.</summary>
+    /// <summary>Reads the output that is waiting in the pipe and returns the number of bytes read.</summary>
     private unsafe int Take()
     {
         var piece = stackalloc byte[PieceBytes];

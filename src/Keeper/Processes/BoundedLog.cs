@@ -5,34 +5,34 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>What one resource printed, line by line with the time, in two files of which the older one is replaced.</summary>
-/// <remarks>One thread at a time. When the disk refuses, lines are lost and the program is not held up. Of one that prints without end only the first and the last lines are kept: to print costs more to write down than to read.</remarks>
+/// <summary>Writes one resource's output to a log file with a timestamp on each line, rotating between two files.</summary>
+/// <remarks>Not thread-safe. If a write fails, lines are lost and the resource is not blocked. When a resource floods the log, only the first and last lines are kept, because logging output costs more than reading it.</remarks>
 internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
 {
-    /// <summary>Bytes of each of the two files.</summary>
+    /// <summary>The maximum size of each of the two log files in bytes.</summary>
     public const int FileBytesMax = 1 << 20;
 
-    /// <summary>A longer line is cut into several.</summary>
+    /// <summary>The maximum line length in bytes. Longer lines are split.</summary>
     public const int LineBytesMax = 4096;
 
-    /// <summary>Written within <see cref="FloodTime"/>; of what comes then only the end is kept.</summary>
+    /// <summary>The number of bytes logged per <see cref="FloodTime"/>. Beyond that, only the tail of the output is kept.</summary>
     public const int FloodBytes = FileBytesMax / 2;
 
     private static readonly TimeSpan FloodTime = TimeSpan.FromSeconds(10);
 
     private readonly byte[] _line = new byte[LineBytesMax];
     private readonly byte[] _lastLine = new byte[LineBytesMax];
-    private readonly byte[] _end = new byte[LineBytesMax];   // of what is left out
+    private readonly byte[] _end = new byte[LineBytesMax];   // The tail of the suppressed output.
     private int _endLength;
     private long _leftOut;
-    private long _written;       // since then, the next one
+    private long _written;       // Bytes written since the rate-limit window began.
     private long _began = time.GetTimestamp();
     private int _lastLength;
     private readonly ArrayBufferWriter<byte> _pending = new();
     private int _length;
     private FileStream? _file;
 
-    /// <summary>The last line with something in it; empty when there was none.</summary>
+    /// <summary>The last non-blank line of output, or an empty string if there was none.</summary>
     public string LastLine
     {
         get
@@ -42,10 +42,10 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
         }
     }
 
-    /// <summary>Something was left out, and its end is not written yet: <see cref="CatchUp"/> does that when the program pauses.</summary>
+    /// <summary>Whether output was suppressed and its tail is not yet written. <see cref="CatchUp"/> writes it when the resource pauses.</summary>
     public bool IsBehind => _leftOut > 0;
 
-    /// <summary>Takes what was printed, in pieces of any size.</summary>
+    /// <summary>Appends a chunk of output of any size.</summary>
     public void Add(ReadOnlySpan<byte> printed)
     {
         if (time.GetElapsedTime(_began) >= FloodTime) (_began, _written) = (time.GetTimestamp(), 0);
@@ -59,19 +59,19 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
         Take(printed);
     }
 
-    /// <summary>Says how much was left out, and writes its last lines.</summary>
+    /// <summary>Logs how many bytes were suppressed, followed by the last lines of the suppressed output.</summary>
     public void CatchUp()
     {
         if (!IsBehind) return;
         var end = _end.AsSpan(0, _endLength);
         var isWhole = _leftOut == _endLength;
-        var first = isWhole ? 0 : end.IndexOf((byte)'\n') + 1;   // of the line before only a part is there
+        var first = isWhole ? 0 : end.IndexOf((byte)'\n') + 1;   // Skip the first line, which is incomplete.
         var leftOut = _leftOut - _endLength + first;
         (_leftOut, _endLength) = (0, 0);
         if (leftOut > 0)
         {
             if (_length > 0) Take("\n"u8);
-            Take(Encoding.ASCII.GetBytes($"membership-keeper: {leftOut} bytes are left out here, because it printed more than {FloodBytes} within {FloodTime.TotalSeconds} s\n"));
+            Take(Encoding.ASCII.GetBytes($"membership-keeper: {leftOut} bytes of output were suppressed because the resource printed more than {FloodBytes} bytes within {FloodTime.TotalSeconds} s\n"));
         }
 
         Take(end[first..]);
@@ -104,7 +104,7 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
         Write();
     }
 
-    /// <summary>Ends a line that was begun.</summary>
+    /// <summary>Writes any pending output, terminating an unfinished line.</summary>
     public void Flush()
     {
         CatchUp();

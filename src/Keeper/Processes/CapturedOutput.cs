@@ -1,14 +1,14 @@
 namespace Membership.Keeper.Processes;
 
-/// <summary>The reading end of what a program and its children print: a named pipe, which a later keeper finds again.</summary>
+/// <summary>Reads the output of a resource's processes into its log. It uses a named pipe, so that a restarted keeper can reopen it.</summary>
 internal sealed unsafe class CapturedOutput : IDisposable
 {
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>Read at one go before others have their turn.</summary>
+    /// <summary>The maximum number of bytes read in one call, so that other callers get the lock.</summary>
     private const int BytesPerDrainMax = 1 << 20;
 
-    /// <summary>Who has printed without end and is silent for so long has made a pause.</summary>
+    /// <summary>After this long without output, a resource that was flooding the log counts as having paused.</summary>
     private const int PauseMilliseconds = 100;
 
     private readonly Lock _gate = new();
@@ -16,28 +16,28 @@ internal sealed unsafe class CapturedOutput : IDisposable
     private readonly byte[] _buffer = new byte[BufferBytes];
     private int _pipe;
 
-    /// <summary>Makes the pipe if it is not there, and opens it.</summary>
-    /// <exception cref="ResourceException">It cannot be made.</exception>
+    /// <summary>Opens the named pipe, creating it if necessary.</summary>
+    /// <exception cref="ResourceException">The pipe cannot be created.</exception>
     public CapturedOutput(string path, BoundedLog log)
     {
         (Path, _log) = (path, log);
         _pipe = NamedPipe.Open(path);
     }
 
-    /// <summary>Where programs open it.</summary>
+    /// <summary>The path at which the resource's processes open the pipe.</summary>
     public string Path { get; }
 
-    /// <summary>What a reason ends with: the last line of all that was printed until now; empty when there was none.</summary>
+    /// <summary>A suffix for error messages that quotes the last line of output so far. Empty if there was no output.</summary>
     public string LastWords
     {
         get
         {
             Drain();
-            return LastLine is { Length: > 0 } line ? $"; its last line was: {line}" : "";
+            return LastLine is { Length: > 0 } line ? $"; last output: {line}" : "";
         }
     }
 
-    /// <summary>The last line that was read; empty when there was none.</summary>
+    /// <summary>The last line read from the pipe, or an empty string if there was none.</summary>
     public string LastLine
     {
         get
@@ -46,8 +46,8 @@ internal sealed unsafe class CapturedOutput : IDisposable
         }
     }
 
-    /// <summary>Reads what comes until a descriptor has something to read. Blocks: has a thread of its own.</summary>
-    /// <param name="end">Of <see cref="Posix.OpenProcess"/>, which ends with the process, or of <see cref="Posix.OpenEvent"/>.</param>
+    /// <summary>Reads output until the given descriptor becomes readable. Blocks, so it needs a dedicated thread.</summary>
+    /// <param name="end">A pidfd from <see cref="Posix.OpenProcess"/>, which becomes readable when the process exits, or an eventfd from <see cref="Posix.OpenEvent"/>.</param>
     public void ReadUntil(int end)
     {
         var entries = stackalloc Posix.PollEntry[2];
@@ -60,7 +60,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
             _ = Posix.Poll(entries, 2, isFlooded ? PauseMilliseconds : -1);
             if (entries[1].Returned != 0) Drain();
             else if (isFlooded) CatchUp();
-            if (isFlooded) Thread.Sleep(1);   // it fills the pipe meanwhile, and a processor is left to others
+            if (isFlooded) Thread.Sleep(1);   // Let the pipe fill up, so that a flood does not occupy a whole CPU.
         }
         while (entries[0].Returned == 0);
     }
@@ -78,7 +78,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
         lock (_gate) _log.CatchUp();
     }
 
-    /// <summary>Reads what is there now and waits for nothing. Returns how many bytes there were.</summary>
+    /// <summary>Reads the available output without blocking and returns the number of bytes read.</summary>
     public int Drain()
     {
         lock (_gate)
@@ -99,7 +99,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
         }
     }
 
-    /// <summary>Takes the rest, closes the log and removes the pipe.</summary>
+    /// <summary>Reads the remaining output, closes the log and deletes the pipe.</summary>
     public void Dispose()
     {
         Drain();

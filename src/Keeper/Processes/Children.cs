@@ -1,6 +1,6 @@
 namespace Membership.Keeper.Processes;
 
-/// <summary>Starts programs and takes the status of every child that ends, also of those that came here because their parent had ended.</summary>
+/// <summary>Spawns child processes and reaps every child that exits, including orphans reparented to the keeper.</summary>
 internal sealed class Children
 {
     private readonly Lock _gate = new();
@@ -10,21 +10,21 @@ internal sealed class Children
 
     public Children() => new Thread(Reap) { IsBackground = true, Name = "children" }.Start();
 
-    /// <summary>Starts a program.</summary>
-    /// <returns>The process, and how it will have ended.</returns>
-    /// <exception cref="ResourceException">It cannot be executed.</exception>
+    /// <summary>Starts a child process.</summary>
+    /// <returns>The process, and a task that completes with its exit status.</returns>
+    /// <exception cref="ResourceException">The program cannot be executed.</exception>
     public (ProcessKey Process, Task<ExitStatus> Ended) Start(ProgramStart program)
     {
         var ended = new TaskCompletionSource<ExitStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
         ProcessKey key;
-        // This process waits until its child executes the program, and takes no other's status meanwhile.
+        // Spawning blocks until the child calls exec, and no child is reaped meanwhile. So a hung file system must not be touched here.
         if (!_disks.Answer(program.Directory, program.Command[0])) program = program.Patient;
         lock (_gate)
         {
-            // Nobody takes its status before it is known here, so /proc shows it in any case.
+            // The lock prevents the child from being reaped before it is registered, so it is always visible in /proc.
             var errno = 0;
             var process = program.Group is { } group ? group.Start(() => program.Run(out errno)) : program.Run(out errno);
-            if (process == 0) throw new ResourceException($"{program.Command[0]} cannot be started: {Describe(program, errno)}");
+            if (process == 0) throw new ResourceException($"cannot start {program.Command[0]}: {Describe(program, errno)}");
             key = ProcessEntry.Of(process)?.Key ?? new ProcessKey(process, 0);
             _started.Add(process, ended);
         }
@@ -34,7 +34,7 @@ internal sealed class Children
     }
 
     private static string Describe(ProgramStart program, int errno) =>
-        errno == Posix.Enoent && !Directory.Exists(program.Directory) ? $"there is no directory {program.Directory}" : Posix.Describe(errno);
+        errno == Posix.Enoent && !Directory.Exists(program.Directory) ? $"directory {program.Directory} not found" : Posix.Describe(errno);
 
     private void Reap()
     {
@@ -60,14 +60,14 @@ internal sealed class Children
     }
 }
 
-/// <summary>How a program ended: a status of <c>waitpid</c>, which has the signal in its low seven bits, or else the exit code in the next byte.</summary>
+/// <summary>A <c>waitpid</c> status. The low seven bits hold the terminating signal; if they are zero, the next byte holds the exit code.</summary>
 internal readonly record struct ExitStatus(int Status)
 {
     public bool IsSuccess => Status == 0;
 
-    /// <summary>Null: a signal ended it.</summary>
+    /// <summary>The exit code, or null if a signal killed the process.</summary>
     public int? ExitCode => (Status & 0x7F) == 0 ? (Status >> 8) & 0xFF : null;
 
-    /// <summary>As <c>ended with exit code 1</c>.</summary>
-    public override string ToString() => ExitCode is { } code ? $"ended with exit code {code}" : $"was ended by signal {Status & 0x7F}";
+    /// <summary>Formats the status as a predicate, for example <c>exited with code 1</c>.</summary>
+    public override string ToString() => ExitCode is { } code ? $"exited with code {code}" : $"was killed by signal {Status & 0x7F}";
 }

@@ -3,36 +3,36 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>A group of processes that the kernel keeps (cgroup v2): whoever is born in it stays in it, whatever becomes of his parents, session and environment.</summary>
-/// <remarks>Only a process that may write to the group that it came to the world in can make one: root, services of <c>systemd --user</c>, and units with <c>Delegate=yes</c>. In most containers nobody can.</remarks>
+/// <summary>A cgroup (v2). A process started in it stays in it, regardless of what happens to its parent, session or environment.</summary>
+/// <remarks>Creating one requires write access to the process's own cgroup. Root, <c>systemd --user</c> services and units with <c>Delegate=yes</c> have it. In most containers no process does.</remarks>
 internal sealed class ControlGroup
 {
     private const string Members = "cgroup.procs";
     private const string Kind = "cgroup2";
 
-    /// <summary>Writes the process that writes it.</summary>
+    /// <summary>The value that, written to <c>cgroup.procs</c>, moves the writing process itself.</summary>
     private const string Itself = "0";
 
-    /// <summary>Where the kernel shows the groups, and the one of this process; null: nowhere.</summary>
+    /// <summary>The cgroup2 mount point and the directory of this process's cgroup, or null if cgroup v2 is unavailable.</summary>
     private static readonly (string Root, string Own)? Place = FindPlace();
 
-    /// <summary>A process that has ended, and whose status was taken, may be in its group for a moment still.</summary>
+    /// <summary>The interval between removal attempts. A reaped process can remain in its cgroup for a moment.</summary>
     private static readonly TimeSpan RemoveAgain = TimeSpan.FromMilliseconds(5);
     private const int RemovalsMax = 40;
 
     private ControlGroup(string path) => Path = path;
 
-    /// <summary>The folder by which the kernel shows it.</summary>
+    /// <summary>The cgroup's directory in the cgroup2 file system.</summary>
     public string Path { get; }
 
-    /// <summary>By which every process of the machine can find it.</summary>
-    public string Name => System.IO.Path.GetRelativePath(Place!.Value.Root, Path);   // there is a group only there
+    /// <summary>The cgroup's path relative to the mount point, by which any process on the host can find it.</summary>
+    public string Name => System.IO.Path.GetRelativePath(Place!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
 
-    /// <summary>Somebody is in it.</summary>
-    /// <exception cref="IOException">It is gone.</exception>
+    /// <summary>Whether the cgroup contains any process.</summary>
+    /// <exception cref="IOException">The cgroup no longer exists.</exception>
     public bool IsPopulated => File.ReadLines(System.IO.Path.Combine(Path, "cgroup.events")).Contains("populated 1");
 
-    /// <summary>As <see cref="IsPopulated"/>; a group that is gone has nobody.</summary>
+    /// <summary>Whether the cgroup contains any process. Unlike <see cref="IsPopulated"/>, it is false if the cgroup no longer exists.</summary>
     public bool HasSomebody
     {
         get
@@ -48,9 +48,9 @@ internal sealed class ControlGroup
         }
     }
 
-    /// <summary>Makes one below the group of this process. Null: that is not possible here.</summary>
-    /// <param name="kind">Of what it is for.</param>
-    /// <param name="id">Distinguishes it from others of this kind and process.</param>
+    /// <summary>Creates a cgroup below this process's own. Returns null if that is not possible.</summary>
+    /// <param name="kind">The name prefix, which identifies the cgroup's purpose.</param>
+    /// <param name="id">An ID that is unique among this process's cgroups with that prefix.</param>
     public static ControlGroup? TryMake(string kind, ulong id = 0)
     {
         if (Place is not var (_, own)) return null;
@@ -66,25 +66,25 @@ internal sealed class ControlGroup
         }
     }
 
-    /// <summary>One that was made before; null: it is gone.</summary>
+    /// <summary>Returns the existing cgroup at a directory, or null if it no longer exists.</summary>
     public static ControlGroup? Find(string? path) => path is not null && File.Exists(System.IO.Path.Combine(path, Members)) ? new ControlGroup(path) : null;
 
-    /// <summary>The group that somebody else names; null: there is none.</summary>
+    /// <summary>Returns the cgroup with a name supplied by another process, or null if there is none.</summary>
     public static ControlGroup? Named(string name) =>
         Place is var (root, _) && !name.Split('/').Contains("..") ? Find(System.IO.Path.Join(root, name)) : null;
 
-    /// <summary>The file by which the kernel kills all that is in the group, when a 1 is written to it. Only who may do that can open it.</summary>
+    /// <summary>Opens <c>cgroup.kill</c>. Writing 1 to it kills every process in the cgroup. Only a process permitted to do that can open it.</summary>
     /// <exception cref="IOException">The kernel is older than Linux 5.14.</exception>
-    /// <exception cref="UnauthorizedAccessException">This process may not.</exception>
+    /// <exception cref="UnauthorizedAccessException">This process is not permitted to kill the cgroup.</exception>
     public SafeFileHandle OpenKill() => File.OpenHandle(KillFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
 
-    /// <summary>The file of <see cref="OpenKill"/>.</summary>
+    /// <summary>The path of the cgroup's <c>cgroup.kill</c> file.</summary>
     public string KillFile => System.IO.Path.Combine(Path, "cgroup.kill");
 
-    /// <summary>What is started meanwhile belongs to the group. For one thread of the process at a time, because all of it goes there and comes back.</summary>
+    /// <summary>Runs a callback whose child processes start in this cgroup. Calls must not overlap, because the whole calling process temporarily joins the cgroup.</summary>
     public T Start<T>(Func<T> start)
     {
-        var home = Place!.Value.Own;   // looked for before this process is elsewhere; there is a group only below it
+        var home = Place!.Value.Own;   // Resolve the original cgroup before leaving it. It exists, because this one is below it.
         var isIn = TryEnter(Path);
         try
         {
@@ -96,7 +96,7 @@ internal sealed class ControlGroup
         }
     }
 
-    /// <summary>Who is in it, but for this process itself.</summary>
+    /// <summary>Returns the PIDs in the cgroup and its descendants, excluding this process.</summary>
     public IReadOnlyList<int> Processes()
     {
         try
@@ -106,20 +106,20 @@ internal sealed class ControlGroup
         }
         catch (IOException)
         {
-            return [];   // a group that is gone had nobody in it
+            return [];   // A cgroup that was removed was empty.
         }
     }
 
-    /// <summary>The same processes by what no later one has.</summary>
+    /// <summary>Returns the cgroup's processes as keys that are safe against PID reuse.</summary>
     public IReadOnlyList<ProcessKey> Keys()
     {
         var found = Processes().Select(ProcessEntry.Of).OfType<ProcessEntry>().ToList();
-        var still = Processes().ToHashSet();   // who got a number in between is not in the group
+        var still = Processes().ToHashSet();   // List again: a process that reused a PID in between is not in the cgroup.
         return [.. found.Where(entry => still.Contains(entry.Key.Id)).Select(static entry => entry.Key)];
     }
 
-    /// <summary>Removes groups of a kind that nobody can remove any more, because who had made them was killed. What runs in one keeps it.</summary>
-    /// <param name="except">Folders of groups that somebody else goes on with.</param>
+    /// <summary>Removes cgroups with the given prefix whose creating process no longer exists. Cgroups that still contain processes are kept.</summary>
+    /// <param name="except">The directories of cgroups to keep because they are being adopted.</param>
     public static void RemoveAbandoned(string kind, IReadOnlyCollection<string?> except)
     {
         if (Place is not var (_, own)) return;
@@ -130,7 +130,7 @@ internal sealed class ControlGroup
         }
     }
 
-    /// <summary>Removes a group in which nobody is left.</summary>
+    /// <summary>Removes the cgroup, which should be empty, retrying briefly.</summary>
     public void Remove()
     {
         for (var tries = 1; !TryRemove() && tries < RemovalsMax; tries++) Thread.Sleep(RemoveAgain);
@@ -142,7 +142,7 @@ internal sealed class ControlGroup
         for (var tries = 1; !TryRemove() && tries < RemovalsMax; tries++) await Task.Delay(RemoveAgain);
     }
 
-    /// <summary>False: somebody is in it.</summary>
+    /// <summary>Tries to remove the cgroup and its descendants. Returns false if it still contains processes.</summary>
     private bool TryRemove()
     {
         try
@@ -174,7 +174,7 @@ internal sealed class ControlGroup
     {
         try
         {
-            // proc(5): number, parent, device, root, mount point, options, "-", kind, ...
+            // mountinfo fields, see proc(5): ID, parent ID, device, root, mount point, options, "-", file system type, ...
             var mount = File.ReadLines("/proc/self/mountinfo").Select(static line => line.Split(' ')).FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == Kind);
             var group = File.ReadLines("/proc/self/cgroup").FirstOrDefault(static line => line.StartsWith("0::/", StringComparison.Ordinal));
             if (mount is null || group is null) return null;

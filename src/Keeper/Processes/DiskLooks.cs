@@ -2,22 +2,22 @@ using System.Text;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Knows programs whose disk does not answer, like that of a lost NFS server: whoever touches one waits for the disk, and nothing but his end ends that.</summary>
+/// <summary>Detects programs that are on a hung file system, such as an unreachable NFS server. Accessing such a file blocks the caller until it is killed.</summary>
 internal sealed class DiskLooks
 {
-    /// <summary>Who takes longer, like a disk that has to wake up, is not wrong: his program is only begun in another way.</summary>
+    /// <summary>How long to wait for the file system. A slower one, such as a disk spinning up, is not an error: the program is just started through a wrapper.</summary>
     private static readonly TimeSpan AnswerMax = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>As much as the kernel reads before a program begins.</summary>
+    /// <summary>The number of bytes to read, which matches what the kernel reads before it executes a program.</summary>
     private const int BytesRead = 4096;
 
-    /// <summary>A script may name another one, and that one a third; the kernel follows no more than these.</summary>
+    /// <summary>The maximum depth of a chain of script interpreters (<c>#!</c> lines) that the kernel follows.</summary>
     private const int InterpretersMax = 5;
 
-    /// <summary>Those that go on: there is never a second one for the same program, or they would be thousands in an hour.</summary>
+    /// <summary>The checks in progress, at most one per program. Otherwise a hung file system would accumulate thousands of threads in an hour.</summary>
     private readonly Dictionary<(string Directory, string Program), Thread> _looks = [];
 
-    /// <summary>Both can be looked at now, whether they are there or not.</summary>
+    /// <summary>Returns whether the directory and the program can be accessed without blocking, whether or not they exist.</summary>
     public bool Answer(string directory, string program)
     {
         Thread? look;
@@ -25,8 +25,8 @@ internal sealed class DiskLooks
         {
             if (!_looks.TryGetValue((directory, program), out look))
             {
-                look = new Thread(() => Look(directory, program), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"look at {program}" };
-                look.Start();   // it may fail; and it takes itself out only after this lock
+                look = new Thread(() => Look(directory, program), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"probe {program}" };
+                look.Start();   // Start first, because it may throw. The thread needs this lock to remove its entry.
                 _looks.Add((directory, program), look);
             }
         }
@@ -42,7 +42,7 @@ internal sealed class DiskLooks
         lock (_looks) _looks.Remove((directory, program));
     }
 
-    /// <summary>Reads how a file begins. The program that its first line names, if it is a script: the kernel needs that too.</summary>
+    /// <summary>Reads the start of a file. For a script, returns the interpreter on its <c>#!</c> line, which the kernel must also read.</summary>
     private static unsafe string? Touch(string path)
     {
         var file = Posix.Open(path, Posix.ReadOnly | Posix.CloseOnExec, 0);

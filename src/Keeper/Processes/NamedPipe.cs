@@ -1,16 +1,16 @@
 namespace Membership.Keeper.Processes;
 
-/// <summary>The keeper's end of a pipe that programs open by its path.</summary>
+/// <summary>Opens the keeper's end of a named pipe (FIFO) that child processes open by path.</summary>
 internal static class NamedPipe
 {
-    /// <summary>What the kernel lets everybody have. It takes the memory only while there is something in the pipe.</summary>
+    /// <summary>The pipe capacity, the largest that the kernel allows any user. Memory is used only while the pipe holds data.</summary>
     private const int BytesMax = 1 << 20;
 
-    /// <summary>Makes the pipe if it is not there, and opens it. For writing too: it does not end with the first program that closes it.</summary>
-    /// <exception cref="ResourceException">It cannot be made.</exception>
+    /// <summary>Opens the pipe, creating it if necessary. It is also opened for writing, so that reads do not hit end-of-file when a child closes it.</summary>
+    /// <exception cref="ResourceException">The pipe cannot be created or opened.</exception>
     public static int Open(string path)
     {
-        if (Posix.MakePipe(path, Posix.OwnerFile) != 0 && Posix.Errno != Posix.Eexist) throw new ResourceException($"cannot make the pipe {path}: {Posix.Describe(Posix.Errno)}");
+        if (Posix.MakePipe(path, Posix.OwnerFile) != 0 && Posix.Errno != Posix.Eexist) throw new ResourceException($"cannot create the pipe {path}: {Posix.Describe(Posix.Errno)}");
         var pipe = Posix.Open(path, Posix.ReadWrite | Posix.Nonblocking | Posix.CloseOnExec, 0);
         if (pipe < 0) throw new ResourceException($"cannot open the pipe {path}: {Posix.Describe(Posix.Errno)}");
         Posix.Widen(pipe, BytesMax);

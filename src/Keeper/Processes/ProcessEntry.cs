@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>One process of this boot: its number may be used again, number and start time together are not.</summary>
-/// <param name="Start">Clock ticks from the boot to its start, as /proc says it.</param>
+/// <summary>Identifies a process uniquely within one boot. A PID can be reused, but the pair of PID and start time cannot.</summary>
+/// <param name="Start">The process's start time in clock ticks since boot, as reported by /proc.</param>
 internal readonly record struct ProcessKey(int Id, ulong Start);
 
-/// <summary>What /proc/PID/stat says of one process.</summary>
-/// <param name="IsGone">It has ended and has no thread left; only its parent has not asked for its status yet.</param>
-/// <param name="HasEnvironment">It has one, or gets one in a moment: it is no thread of the kernel, is not ending, and was not started without any.</param>
+/// <summary>The fields of /proc/PID/stat that the keeper uses.</summary>
+/// <param name="IsGone">Whether the process is a zombie: it has exited and has no threads left, but has not been reaped.</param>
+/// <param name="HasEnvironment">Whether the process has an environment or is about to get one. False for kernel threads, exiting processes and processes started with an empty environment.</param>
 internal readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Session, bool IsGone, bool HasEnvironment)
 {
-    // Places behind the name, which stands in brackets and may hold anything.
+    // Field indexes, counted after the command name, which is in parentheses and may contain any character.
     private const int StatePlace = 0;
     private const int ParentPlace = 1;
     private const int SessionPlace = 3;
@@ -22,10 +22,10 @@ internal readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Ses
     private const int EnvironmentStartPlace = 47;
     private const int EnvironmentEndPlace = 48;
 
-    private const uint IsEnding = 0x4;            // PF_EXITING of the kernel
+    private const uint IsEnding = 0x4;            // PF_EXITING
     private const uint IsOfKernel = 0x0020_0000;  // PF_KTHREAD
 
-    /// <summary>Null when there is no such process.</summary>
+    /// <summary>Reads the entry for a PID. Returns null if there is no such process.</summary>
     public static ProcessEntry? Of(int process)
     {
         string text;
@@ -47,10 +47,10 @@ internal readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Ses
             int.Parse(fields[SessionPlace], CultureInfo.InvariantCulture),
             hasEnded && int.Parse(fields[ThreadsPlace], CultureInfo.InvariantCulture) <= 1,
             !hasEnded && (uint.Parse(fields[FlagsPlace], CultureInfo.InvariantCulture) & (IsEnding | IsOfKernel)) == 0 && fields.Length > EnvironmentEndPlace
-                && (fields[CodePlace] == "0" || fields[EnvironmentEndPlace] != fields[EnvironmentStartPlace]));   // while a program begins its code has no place yet, and its environment no end
+                && (fields[CodePlace] == "0" || fields[EnvironmentEndPlace] != fields[EnvironmentStartPlace]));   // During execve, the code address and the end of the environment are not set yet.
     }
 
-    /// <summary>Everything that runs on the machine.</summary>
+    /// <summary>Enumerates all processes on the host.</summary>
     public static IEnumerable<ProcessEntry> All()
     {
         foreach (var path in Directory.EnumerateDirectories("/proc"))

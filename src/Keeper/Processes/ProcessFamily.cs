@@ -2,11 +2,11 @@ using System.Text;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>All that came of one start: found by its group, by a mark in the environment, by the session, and by parents that belong to it.</summary>
-/// <remarks>Where there is no group, a process that leaves its session, clears its environment and outlives its parents is not found.</remarks>
-/// <param name="mark">A variable of the environment, NAME=VALUE, that no other start has.</param>
-/// <param name="leader">The first process, which leads the session and is the oldest; null when it was never known.</param>
-/// <param name="group">In which it began; null: none can be made here.</param>
+/// <summary>All processes that belong to one run of a resource or command. They are found by cgroup, by a marker in their environment, by session, and by ancestry.</summary>
+/// <remarks>Without a cgroup, a process escapes detection if it leaves its session, clears its environment and outlives its parents.</remarks>
+/// <param name="mark">An environment variable (NAME=VALUE) that is unique to this run.</param>
+/// <param name="leader">The first and oldest process, which leads the session. Null if it is unknown.</param>
+/// <param name="group">The cgroup in which the processes were started, or null if cgroups are unavailable.</param>
 internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGroup? group)
 {
     private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(5);
@@ -14,26 +14,26 @@ internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGrou
 
     private readonly byte[] _mark = Encoding.UTF8.GetBytes(mark + '\0');
 
-    /// <summary>The first process.</summary>
+    /// <summary>The first process, which leads the session. Null if it is unknown.</summary>
     public ProcessKey? Leader => leader;
 
-    /// <summary>Those that have not ended.</summary>
+    /// <summary>Returns the family's processes that have not exited.</summary>
     public IReadOnlyList<ProcessKey> Living()
     {
         var since = leader?.Start ?? 0;
         var others = ProcessEntry.All().Where(entry => !entry.IsGone && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
         var session = SessionOf(others);
-        var inGroup = group?.Processes().ToHashSet() ?? [];   // later than the numbers above: who got one of them since has another start
+        var inGroup = group?.Processes().ToHashSet() ?? [];   // Read after the process list. A PID reused since then has a different start time.
         var members = new Dictionary<int, ProcessKey>();
         foreach (var entry in others.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMark.IsOn(entry, _mark))) members.Add(entry.Key.Id, entry.Key);
         while (others.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id)) is { Key.Id: > 0 } child) members.Add(child.Key.Id, child.Key);
         return [.. members.Values];
     }
 
-    /// <summary>Returns when all have ended. False: there was nobody.</summary>
-    /// <param name="asks">Asks them first, by SIGTERM.</param>
-    /// <param name="isOver">From then on they are killed.</param>
-    /// <param name="meanwhile">Called again and again.</param>
+    /// <summary>Terminates the family's processes and waits until all have exited. Returns false if there were none.</summary>
+    /// <param name="asks">Whether to send SIGTERM first.</param>
+    /// <param name="isOver">Returns true once the grace period has ended and SIGKILL must be sent.</param>
+    /// <param name="meanwhile">Called on each polling round.</param>
     public async Task<bool> EndAsync(bool asks, Func<bool> isOver, Action meanwhile)
     {
         var pace = FirstLook;
@@ -52,7 +52,7 @@ internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGrou
         return hadSomebody;
     }
 
-    /// <summary>Sends a signal to each of them, and to none that got a number of theirs since.</summary>
+    /// <summary>Sends a signal to each process, skipping any whose PID has been reused.</summary>
     public static void Signal(IEnumerable<ProcessKey> processes, int signal)
     {
         foreach (var process in processes)
@@ -64,7 +64,7 @@ internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGrou
         }
     }
 
-    /// <summary>The leader's session, unless another process has its number by now.</summary>
+    /// <summary>Returns the leader's session ID, or null if the leader is unknown or its PID has been reused.</summary>
     private int? SessionOf(List<ProcessEntry> others) =>
         leader is { } first && !others.Any(entry => entry.Key.Id == first.Id && entry.Key != first) ? first.Id : null;
 }

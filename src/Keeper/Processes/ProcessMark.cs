@@ -2,18 +2,17 @@ using System.Buffers;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Finds processes again by what their starter wrote into their environment.</summary>
+/// <summary>Identifies processes by a marker variable that was put into their environment when they were started.</summary>
 internal static class ProcessMark
 {
-    /// <summary>A program begins within microseconds, on a busy machine within some milliseconds; a stranger's that hangs there must not hold up a stop for long.</summary>
+    /// <summary>The interval for rechecking a process that is in execve. That takes microseconds, or milliseconds on a busy host. Retries are limited, so that an unrelated process stuck there cannot delay a stop for long.</summary>
     private static readonly TimeSpan BeginningPace = TimeSpan.FromMilliseconds(1);
     private const int BeginningLooksMax = 500;
 
-    private const int BytesMost = 64 * 1024;   // of an environment; larger ones are read too
+    private const int BytesMost = 64 * 1024;   // The buffer grows for larger environments.
 
     /// <summary>
-    /// It has the mark in its environment. The kernel shows an empty one while a process begins another program (execve): such a
-    /// process is looked at again, or a stop would be told while it goes on.
+    /// Returns whether a process has the marker in its environment. The kernel shows an empty environment during execve, so such a process is rechecked. Otherwise a stop could be reported while the process is still running.
     /// </summary>
     public static bool IsOn(ProcessEntry process, ReadOnlySpan<byte> mark)
     {
@@ -27,7 +26,7 @@ internal static class ProcessMark
         }
     }
 
-    /// <summary>A file of /proc/PID has these bytes; null: it is empty. Read at once: after a second read the end could be missing, because another program has begun meanwhile.</summary>
+    /// <summary>Returns whether a file in /proc/PID contains the bytes, or null if it is empty. It uses a single read, because an execve between two reads could truncate the contents.</summary>
     public static bool? IsIn(int process, string file, ReadOnlySpan<byte> bytes)
     {
         try
@@ -49,7 +48,7 @@ internal static class ProcessMark
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false;   // it has ended, or is another user's
+            return false;   // The process has exited or belongs to another user.
         }
     }
 }

@@ -1,14 +1,14 @@
 namespace Membership.Keeper.Processes;
 
-/// <summary>The environment of what the keeper starts.</summary>
+/// <summary>Builds the environment for the processes that the keeper starts.</summary>
 internal static class ProgramEnvironment
 {
-    /// <summary>Variables that a program gets from the keeper; the rest would differ with the way the keeper was started.</summary>
+    /// <summary>The variables inherited from the keeper. Others are dropped, because they would depend on how the keeper was started.</summary>
     private static readonly string[] Inherited = ["PATH", "HOME", "USER", "LANG", "TZ"];
 
-    /// <summary>As NAME=VALUE.</summary>
-    /// <param name="more">Of the resource's settings; they win.</param>
-    /// <param name="mark">By which its processes are known.</param>
+    /// <summary>Returns the environment as NAME=VALUE strings.</summary>
+    /// <param name="more">Variables from the resource's settings. They override inherited ones.</param>
+    /// <param name="mark">The marker variable that identifies the resource's processes.</param>
     public static IReadOnlyList<string> Of(IReadOnlyDictionary<string, string>? more, string mark)
     {
         var variables = new Dictionary<string, string>();

@@ -2,18 +2,18 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>A program to be started: in a session of its own, with signals as at a login, without a shell and without descriptors of the keeper.</summary>
-/// <param name="Command">Path and arguments.</param>
-/// <param name="Output">A named pipe that takes both its outputs. <see cref="AnswerPipe.AskAsync"/> sets its own.</param>
-/// <param name="Group">In which it is born; null: in that of the keeper.</param>
-/// <param name="Input">A descriptor of the keeper from which it reads its input; null: it has none.</param>
+/// <summary>Describes a program to spawn. It runs in a new session with default signal handling, without a shell, and inherits none of the keeper's descriptors.</summary>
+/// <param name="Command">The program's path, followed by its arguments.</param>
+/// <param name="Output">The named pipe for standard output and standard error. <see cref="AnswerPipe.AskAsync"/> replaces it with its own.</param>
+/// <param name="Group">The cgroup to start the program in, or null for the keeper's own.</param>
+/// <param name="Input">The keeper's descriptor to use as standard input, or null for /dev/null.</param>
 internal sealed unsafe record ProgramStart(IReadOnlyList<string> Command, string Directory, IReadOnlyList<string> Environment, string Output = "", ControlGroup? Group = null, int? Input = null)
 {
-    /// <summary>The same, begun by programs of the system: whatever the disk does, the process is there at once, and alone waits for it. It becomes the program, with its arguments and environment as they are.</summary>
-    /// <remarks><c>env</c> alone would take a path with a '=' in it for a variable. What cannot be executed ends with exit code 126 or 127, and one of them says why.</remarks>
+    /// <summary>The same command wrapped in system programs, so that the spawn returns immediately and only the child blocks on a hung file system. The wrappers exec the program with its arguments and environment unchanged.</summary>
+    /// <remarks><c>nice</c> is needed because <c>env</c> would treat a path containing '=' as a variable. If the program cannot be executed, a wrapper prints the reason and exits with code 126 or 127.</remarks>
     public ProgramStart Patient => this with { Command = ["/usr/bin/env", "-C", Directory, "/usr/bin/nice", "-n", "0", .. Command], Directory = "/" };
 
-    /// <summary>Returns the process once the program is being executed; 0 and the errno when it cannot be.</summary>
+    /// <summary>Spawns the program and returns its PID once it is executing. On failure, returns 0 and sets the errno.</summary>
     public int Run(out int errno)
     {
         var actions = stackalloc byte[Posix.OpaqueBytes];
@@ -27,7 +27,7 @@ internal sealed unsafe record ProgramStart(IReadOnlyList<string> Command, string
         {
             if (Input is { } input) _ = Posix.AddDuplicate(actions, input, 0);
             else _ = Posix.AddOpen(actions, 0, "/dev/null", Posix.ReadOnly, 0);
-            // Open for reading too: while no keeper reads, the program waits rather than being ended for a broken pipe.
+            // Open for reading too, so that the program blocks instead of getting SIGPIPE while no keeper is reading.
             _ = Posix.AddOpen(actions, 1, Output, Posix.ReadWrite, 0);
             _ = Posix.AddDuplicate(actions, 1, 2);
             _ = Posix.AddChangeDirectory(actions, Directory);
@@ -49,7 +49,7 @@ internal sealed unsafe record ProgramStart(IReadOnlyList<string> Command, string
         }
     }
 
-    /// <summary>A list as C has it: pointers with a null behind the last.</summary>
+    /// <summary>Allocates a null-terminated array of C strings.</summary>
     private static byte** Strings(IReadOnlyList<string> texts)
     {
         var list = (byte**)NativeMemory.AllocZeroed((nuint)texts.Count + 1, (nuint)sizeof(byte*));

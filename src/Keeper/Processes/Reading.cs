@@ -1,16 +1,16 @@
 namespace Membership.Keeper.Processes;
 
-/// <summary>Empties a pipe while something goes on: a program that finds it full waits, and would be taken for one that hangs.</summary>
+/// <summary>Drains a pipe while waiting for a process. Otherwise the process would block on a full pipe and be mistaken for hung.</summary>
 internal static class Reading
 {
-    /// <summary>A pipe that has so much was full, or is soon.</summary>
+    /// <summary>If one read returns at least this many bytes, the pipe was full or soon will be, so it is polled faster.</summary>
     private const int Much = 32 * 1024;
 
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>As <see cref="Task{T}.WaitAsync(TimeSpan, CancellationToken)"/>.</summary>
-    /// <param name="drain">Takes what is there, and returns how many bytes that were.</param>
+    /// <summary>Waits for a process to exit like <see cref="Task{T}.WaitAsync(TimeSpan, CancellationToken)"/>, draining its output meanwhile.</summary>
+    /// <param name="drain">Reads the available output and returns the number of bytes read.</param>
     public static async Task<ExitStatus> WaitAsync(Task<ExitStatus> ended, Func<int> drain, TimeSpan limit, CancellationToken cancellationToken)
     {
         var waiting = ended.WaitAsync(limit, cancellationToken);

@@ -1,40 +1,40 @@
 namespace Membership.Keeper.Resources;
 
-/// <summary>How a resource is.</summary>
+/// <summary>The outcome of a resource health check.</summary>
 internal enum Health
 {
     Works,
 
-    /// <summary>It does not do its work. Just after a start it may still come to that.</summary>
+    /// <summary>The resource is not working. Shortly after a start it may still become healthy.</summary>
     Fails,
 
-    /// <summary>It has ended, and waiting does not bring it back.</summary>
+    /// <summary>The resource has exited and will not recover by waiting.</summary>
     HasEnded,
 
-    /// <summary>Somebody else stops or starts it right now.</summary>
+    /// <summary>The resource is being started or stopped by something other than the keeper.</summary>
     Changes,
 
-    /// <summary>There was no answer.</summary>
+    /// <summary>The health check got no response.</summary>
     IsSilent,
 }
 
-/// <summary>What a check found.</summary>
-/// <param name="Said">A sentence for the operator, where it does not work.</param>
-/// <param name="IsAlive">It has processes, and who is silent is not the service itself but its manager.</param>
+/// <summary>The result of one resource health check.</summary>
+/// <param name="Said">The explanation for the operator if the resource is not healthy.</param>
+/// <param name="IsAlive">True if the service still has processes and it is the service manager that does not respond.</param>
 internal sealed record HealthFinding(Health Health, string Said, bool IsAlive = false)
 {
     public static HealthFinding Works { get; } = new(Health.Works, "");
 }
 
-/// <summary>When questions that nobody answers are an answer too. One alone is none: systemd says nothing while it executes itself anew, as each upgrade of it does.</summary>
+/// <summary>Decides when unanswered status queries count as a failure. A single one never does, because systemd does not respond while it re-executes itself during an upgrade.</summary>
 internal static class Silence
 {
     public static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Max = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WhileAliveMax = TimeSpan.FromSeconds(30);
 
-    /// <param name="questions">That had no answer, one after the other.</param>
-    /// <param name="lasted">Since the first of them was asked.</param>
-    /// <param name="isAlive">As in <see cref="HealthFinding"/>.</param>
+    /// <param name="questions">The number of consecutive unanswered queries.</param>
+    /// <param name="lasted">The time since the first of those queries.</param>
+    /// <param name="isAlive">Whether the service still has processes. See <see cref="HealthFinding"/>.</param>
     public static bool IsAnswer(int questions, TimeSpan lasted, bool isAlive = false) => questions > 1 && lasted >= (isAlive ? WhileAliveMax : Max);
 }

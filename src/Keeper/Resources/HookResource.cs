@@ -2,37 +2,37 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Settings of the type <c>hook</c>.</summary>
-/// <param name="Started">Runs when this machine has got what the hook belongs to; null: nothing does.</param>
-/// <param name="Stopped">Runs when the machine gives it up.</param>
-/// <param name="Environment">Variables beside those they get from the keeper.</param>
+/// <summary>The settings of a <c>hook</c> resource.</summary>
+/// <param name="Started">The command to run when this node has acquired the resources that the hook belongs to, or null for none.</param>
+/// <param name="Stopped">The command to run when this node releases those resources, or null for none.</param>
+/// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
 internal sealed record HookSettings(IReadOnlyList<string>? Started = null, IReadOnlyList<string>? Stopped = null, IReadOnlyDictionary<string, string>? Environment = null)
 {
     private static readonly SettingsText Text = new("hook");
 
-    /// <summary>Reads and checks them.</summary>
-    /// <exception cref="ResourceException">Names the first mistake.</exception>
+    /// <summary>Parses and validates the settings from JSON.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static HookSettings Parse(string text)
     {
         var settings = Text.Read(text, SettingsJsonContext.Default.HookSettings);
-        Text.Expect(settings.Started is null or [['/', ..], ..] && settings.Stopped is null or [['/', ..], ..], "started and stopped begin with the absolute path of a program");
-        Text.Expect(settings.Started is not null || settings.Stopped is not null, "there is neither started nor stopped");
+        Text.Expect(settings.Started is null or [['/', ..], ..] && settings.Stopped is null or [['/', ..], ..], "started and stopped must begin with the absolute path of a program");
+        Text.Expect(settings.Started is not null || settings.Stopped is not null, "at least one of started and stopped is required");
         Text.ExpectPassable(settings.Environment, (settings.Started ?? []).Concat(settings.Stopped ?? []));
         return settings;
     }
 }
 
-/// <summary>The type <c>hook</c>: tells a program when this machine gets or gives up what the hook runs with. A hook that fails changes nothing but the log.</summary>
-/// <param name="mark">A variable of the environment, NAME=VALUE, by which its processes are known.</param>
-/// <param name="isDone">Of one that is adopted: the earlier keeper saw <c>started</c> end. A <c>stopped</c> that it was waiting for says the same as the one that follows.</param>
-/// <param name="open">Opens its output.</param>
-/// <param name="say">Takes a sentence for the operator.</param>
+/// <summary>The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A failed hook is only logged.</summary>
+/// <param name="mark">The environment variable (NAME=VALUE) that identifies the hook's processes.</param>
+/// <param name="isDone">For an adopted hook, whether the previous keeper saw <c>started</c> finish. An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</param>
+/// <param name="open">Opens the pipe and log for the hook's output.</param>
+/// <param name="say">Writes a message to the keeper's log.</param>
 internal sealed class HookResource(HookSettings settings, string mark, bool isDone, Children children, Func<CapturedOutput> open, Action<string> say) : IResource
 {
-    /// <summary>What starts after the hook waits for it, but no longer than this.</summary>
+    /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>It has this long also where all else has to end at once: it holds nothing, and what it tells is most wanted then.</summary>
+    /// <summary>The minimum timeout of the <c>stopped</c> command, even during a forced stop. A hook holds nothing, and its notification matters most in that case.</summary>
     private static readonly TimeSpan StoppedLimitMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
@@ -66,12 +66,12 @@ internal sealed class HookResource(HookSettings settings, string mark, bool isDo
         await RunAsync(settings.Stopped, limit > StoppedLimitMin ? limit : StoppedLimitMin, CancellationToken.None);
     }
 
-    /// <remarks>A hook holds nothing; <see cref="StopAsync"/> follows and tells it.</remarks>
+    /// <remarks>A hook holds nothing that must be killed. <see cref="StopAsync"/> is called next and runs the <c>stopped</c> command.</remarks>
     public void LetGo()
     {
     }
 
-    /// <summary>The program that an earlier keeper waited for may still run, and would have the last word. Where there is none, nobody is ended: scripts of other clusters leave services in the background, which are none of the keeper's business.</summary>
+    /// <summary>Terminates a <c>started</c> command left by a previous keeper, which could otherwise finish after <c>stopped</c>. In all other cases nothing is killed, because scripts written for other cluster managers leave background services that the keeper must not touch.</summary>
     private async Task EndInterruptedAsync(TimeSpan limit)
     {
         var asked = TimeProvider.System.GetTimestamp();
@@ -93,7 +93,7 @@ internal sealed class HookResource(HookSettings settings, string mark, bool isDo
             catch (Exception late) when (late is TimeoutException or OperationCanceledException)
             {
                 _ = Posix.Kill(-process.Id, Posix.SignalKill);
-                say($"{command[0]} did not end in time and was killed{output.LastWords}");
+                say($"{command[0]} timed out and was killed{output.LastWords}");
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }

@@ -2,57 +2,57 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What one type of resource does to the machine. <see cref="Holding"/> decides when.</summary>
-/// <remarks>Calls come one after the other, except <see cref="LetGo"/>, which may come at any time from another thread.</remarks>
+/// <summary>The operations that one resource type performs on the node. <see cref="Holding"/> decides when to call them.</summary>
+/// <remarks>Calls are sequential, except that <see cref="LetGo"/> may be called at any time from another thread.</remarks>
 internal interface IResource
 {
-    /// <summary>Time between two checks; null: there is nothing to check.</summary>
+    /// <summary>The interval between health checks, or null if the resource has no health check.</summary>
     TimeSpan? CheckInterval { get; }
 
-    /// <summary>A resource whose check has not succeeded by then has failed to start.</summary>
+    /// <summary>The start timeout. If no health check has succeeded by then, the start has failed.</summary>
     TimeSpan StartLimit { get; }
 
-    /// <summary>Completes with a reason when the resource ends without having been asked.</summary>
+    /// <summary>Completes with a reason when the resource stops unexpectedly.</summary>
     Task<string> Ended { get; }
 
-    /// <summary>What a later keeper needs to find it again; null when its record says enough.</summary>
+    /// <summary>The main process, which a restarted keeper needs to adopt the resource. Null if the hold record is sufficient.</summary>
     ProcessKey? Trace { get; }
 
-    /// <summary>See <see cref="StopAttempt.RanBeforeStart"/>. Recorded for a later keeper.</summary>
+    /// <summary>Whether the service already reported running before the start. Persisted for the next keeper. See <see cref="StopAttempt.RanBeforeStart"/>.</summary>
     bool RanBeforeStart => false;
 
-    /// <summary>Starts it. After <see cref="LetGo"/> it must refuse.</summary>
-    /// <exception cref="ResourceException">It cannot be started.</exception>
+    /// <summary>Starts the resource. It must refuse to start after <see cref="LetGo"/> has been called.</summary>
+    /// <exception cref="ResourceException">The resource cannot be started.</exception>
     Task StartAsync(CancellationToken cancellationToken);
 
-    /// <summary>Goes on with what an earlier keeper has started; what is missing of it shows in <see cref="Ended"/>.</summary>
+    /// <summary>Adopts a resource that a previous keeper started. If it is no longer intact, <see cref="Ended"/> completes.</summary>
     void Adopt(ProcessKey? trace);
 
-    /// <summary>Looks whether it does its work.</summary>
+    /// <summary>Runs one health check.</summary>
     Task<HealthFinding> CheckAsync(CancellationToken cancellationToken);
 
-    /// <summary>Returns after this time, or as soon as a check is worth while.</summary>
+    /// <summary>Waits for the check interval, or less if something suggests that an earlier check is worthwhile.</summary>
     Task RestAsync(TimeSpan time, CancellationToken cancellationToken) => Task.Delay(time, cancellationToken);
 
-    /// <summary>Who else says that he has it, a sentence; null: nobody does. Any thread.</summary>
+    /// <summary>A description of another host's claim to the resource's address, or null if there is none. Thread-safe.</summary>
     string? Rival => null;
 
-    /// <summary>From now on this is called when somebody else says that he has it. Any thread.</summary>
+    /// <summary>Registers a callback for when another host claims the resource's address. Thread-safe.</summary>
     void OnRival(Action came)
     {
     }
 
-    /// <summary>Others may have been told that it is elsewhere: says again that it is here. Any thread, at any time; returns at once.</summary>
+    /// <summary>Announces the resource's address again, because clients may have learned another location. Thread-safe, non-blocking and valid at any time.</summary>
     void Announce()
     {
     }
 
-    /// <summary>The machine has what it needs, as far as that can be seen without a start: a cable, an interface, a program. Any thread, also after its end.</summary>
+    /// <summary>Whether the node meets the prerequisites (link, interface, program), as far as that can be checked without a start. Thread-safe, and valid after the stop too.</summary>
     bool IsPossible { get; }
 
-    /// <summary>Stops it and returns when nothing of it is left, also after a start that failed. What has not ended after the limit is forced to. Called again when it throws.</summary>
+    /// <summary>Stops the resource completely, also after a failed start. Anything still running after the timeout is killed. If it throws, it is called again.</summary>
     Task StopAsync(TimeSpan limit);
 
-    /// <summary>The lease is over: forces it to end and waits for nothing.</summary>
+    /// <summary>Forces the resource to stop because the lease has expired. Must not block.</summary>
     void LetGo();
 }

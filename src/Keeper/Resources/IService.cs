@@ -2,66 +2,66 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What a service is.</summary>
+/// <summary>The state of a systemd unit or script service.</summary>
 internal enum ServiceState
 {
-    /// <summary>Nobody could say.</summary>
+    /// <summary>The state could not be determined.</summary>
     Unknown,
 
     Stopped,
 
-    /// <summary>Somebody stops or starts it right now.</summary>
+    /// <summary>The service is being started or stopped.</summary>
     Changing,
 
-    /// <summary>It has ended, and its own manager is about to start it again.</summary>
+    /// <summary>The service has exited, and its service manager is about to restart it.</summary>
     ComingBack,
 
     Running,
 }
 
-/// <summary>What a service said when it was asked.</summary>
-/// <param name="Said">For a sentence after its name, like <c>is failed (exit-code)</c>.</param>
-/// <param name="Restarts">How often its own manager has started it again since somebody did.</param>
-/// <param name="Waits">Its manager has to do something to it, and waits for something else before.</param>
+/// <summary>The result of a service status query.</summary>
+/// <param name="Said">A predicate to follow the service's name in a message, such as <c>is failed (exit-code)</c>.</param>
+/// <param name="Restarts">The number of automatic restarts by the service manager since the last explicit start.</param>
+/// <param name="Waits">Whether the service manager has a job for the service that is queued behind another job.</param>
 internal sealed record ServiceAnswer(ServiceState State, string Said, int Restarts = 0, bool Waits = false);
 
-/// <summary>The commands of one kind of service. <see cref="ServiceResource"/> decides when they run.</summary>
+/// <summary>Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.</summary>
 internal interface IService
 {
-    /// <summary>For sentences, like <c>unit nginx.service</c>.</summary>
+    /// <summary>The service's name for messages, such as <c>unit nginx.service</c>.</summary>
     string Name { get; }
 
-    /// <summary>Returns when the service has started.</summary>
+    /// <summary>The command that starts the service and exits when it has started.</summary>
     IReadOnlyList<string> Start { get; }
 
-    /// <summary>Returns when the service has stopped.</summary>
+    /// <summary>The command that stops the service and exits when it has stopped.</summary>
     IReadOnlyList<string> Stop { get; }
 
-    /// <summary>Stops it also where its manager lets that wait; null: nobody does.</summary>
+    /// <summary>The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.</summary>
     IReadOnlyList<string>? StopAtOnce { get; }
 
     IReadOnlyList<string> Status { get; }
 
-    /// <summary>The unit of systemd that may have it, whoever started it; null: none can.</summary>
+    /// <summary>The systemd unit that may be running the service, whoever started it. Null if there can be none.</summary>
     string? Unit { get; }
 
-    /// <summary>The commands from now on, because its unit has it.</summary>
-    /// <param name="parts">Units that run for it, where it has no process itself.</param>
+    /// <summary>Returns the commands to use once the service is known to run as a systemd unit.</summary>
+    /// <param name="parts">The units that run on behalf of this one, if it has no process of its own.</param>
     IService BySystemd(IReadOnlyList<string> parts);
 
-    /// <summary>What has stopped just after a start does not come up any more; false: its status may only be early.</summary>
+    /// <summary>Whether a "stopped" status right after the start is final. If false, the service may still be coming up.</summary>
     bool KnowsItsEnd { get; }
 
-    /// <summary>This machine has what starts it.</summary>
+    /// <summary>Whether the program that starts the service exists on this node.</summary>
     bool IsInstalled { get; }
 
-    /// <summary>Variables beside those that every program gets.</summary>
+    /// <summary>Environment variables in addition to those that every program gets.</summary>
     IReadOnlyDictionary<string, string>? Environment { get; }
 
-    /// <summary>Understands what <see cref="Status"/> said.</summary>
+    /// <summary>Parses the exit status and output of the <see cref="Status"/> command.</summary>
     ServiceAnswer Read(ExitStatus how, string text);
 
     /// <summary>Decides whether the service is stopped, after its stop command has exited.</summary>
-    /// <param name="ask">Calls <see cref="Status"/>.</param>
+    /// <param name="ask">Runs the <see cref="Status"/> command.</param>
     Task<ServiceAnswer> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceAnswer>> ask) => ask();
 }

@@ -6,41 +6,41 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The type <c>ip</c>: an address that answers here while the lease lasts, and not a moment longer, whatever becomes of this process.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Without a timer there is nothing to free in the source of _over, and StopAsync disposes of _neighbours.")]
+/// <summary>The <c>ip</c> resource type: a virtual IP that passes traffic on this node only while the lease is valid, even if the keeper freezes or dies.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _neighbours.")]
 internal sealed class IpResource : IResource
 {
-    /// <summary>Pauses after an announcement until it is repeated: neighbours may lose it, switches may learn late, and another machine may serve the address for a moment longer.</summary>
+    /// <summary>The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the address a little longer.</summary>
     private static readonly TimeSpan[] Repetitions = [TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5), TimeSpan.FromSeconds(6)];
 
-    /// <summary>For clients that have learnt something else, whoever told them.</summary>
+    /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
     private static readonly TimeSpan Refresh = TimeSpan.FromMinutes(1);
 
-    /// <summary>Another machine that claims the address this soon after it was taken was only slow to answer: it had it before.</summary>
+    /// <summary>A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.</summary>
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
 
-    /// <summary>Another machine that has the address answers within this time. Who is slower is heard later, see <see cref="AnswerLimit"/>.</summary>
+    /// <summary>How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="AnswerLimit"/>.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest wait for an earlier owner; no profile of timing has a longer lease.</summary>
+    /// <summary>The longest wait for the previous owner to release the address. No timing profile has a longer lease.</summary>
     private static readonly TimeSpan PatienceMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Two machines that both insist shall not fill the network.</summary>
+    /// <summary>The interval between announcements during an address conflict, so that two competing hosts do not flood the network.</summary>
     private static readonly TimeSpan InsistPace = TimeSpan.FromSeconds(1);
 
-    /// <summary>A machine that has the address too is asked so often whether it still has it, so that clients are told at once when it has not.</summary>
+    /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
     private static readonly TimeSpan LookPace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>One that has it for longer will have it for days: it is asked at <see cref="InsistPace"/>.</summary>
+    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="InsistPace"/>.</summary>
     private static readonly TimeSpan SoonOver = TimeSpan.FromMinutes(1);
 
-    /// <summary>So long after its last claim another machine counts as one that has the address too.</summary>
+    /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
     private static readonly TimeSpan ClaimedFor = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RemovalPace = TimeSpan.FromMilliseconds(50);
 
     private readonly IPAddress _address;
-    private int _prefixLength;         // 0 until the interface is known, where the settings leave it open
+    private int _prefixLength;         // If not configured, 0 until the interface is known.
     private readonly string? _interface;
     private readonly Cards _cards;
     private readonly LeasedGuard _guard;
@@ -49,19 +49,19 @@ internal sealed class IpResource : IResource
     private readonly CancellationTokenSource _over = new();
     private readonly SemaphoreSlim _mustAnnounce = new(0);
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Neighbours? _neighbours;   // none where the interface has no hardware address
-    private NetworkCard? _card;        // known while the address may be there
+    private Neighbours? _neighbours;   // Null if the interface has no MAC address.
+    private NetworkCard? _card;        // Set once the address may be configured on it.
     private bool _isGuarded;
-    private volatile Claim? _claim;    // the last one
+    private volatile Claim? _claim;    // The latest claim by another host.
     private Action _rivalCame = static () => { };
     private Task _work = Task.CompletedTask;
 
     private sealed record Claim(string By, long At);
 
-    /// <param name="cards">The interfaces of this machine.</param>
-    /// <param name="guard">Makes the guard of an address.</param>
-    /// <param name="segments">On which the keeper's addresses are heard and announced.</param>
-    /// <param name="say">Takes a sentence for the operator.</param>
+    /// <param name="cards">The host's network interfaces.</param>
+    /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
+    /// <param name="segments">The shared sockets for announcing addresses and detecting conflicts.</param>
+    /// <param name="say">Writes a message to the keeper's log.</param>
     public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, Cards cards, Func<IPAddress, LeasedGuard> guard, Segments segments, Action<string> say)
     {
         (_address, _prefixLength, _interface) = settings;
@@ -79,23 +79,23 @@ internal sealed class IpResource : IResource
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var card = FindCard();
-        if (!_cards.HasCarrier(card)) throw new ResourceException($"{card.Name} has no carrier");
+        if (!_cards.HasCarrier(card)) throw new ResourceException($"interface {card.Name} has no carrier (link down)");
         NetworkRights.Expect();
-        // Before the guard is made: it would silence what the machine has of its own.
-        if (_cards.Owner(_address) is { } owner) throw new ResourceException($"{_address} is on {owner.Name} already; remove it from the machine's own configuration");
+        // Check this before installing the guard, which would otherwise block one of the host's own addresses.
+        if (_cards.Owner(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
         OpenNeighbours(card);
-        // The guard first: the address must not answer without it for a moment.
+        // Install the guard before adding the address, which must never pass traffic unguarded.
         Send(neighbours => neighbours.Ask());
         var answers = Task.Delay(_neighbours is null ? TimeSpan.Zero : AnswerTime, cancellationToken);
         await _guard.MakeAsync();
         _isGuarded = true;
         await answers;
         await OthersAreSilentAsync(card, cancellationToken);
-        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease ended before the address could be added");
-        if (_cards.Add(card, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"{_address} cannot be added to {card.Name}: {Posix.Describe(errno)}");
+        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease expired before the address could be added");
+        if (_cards.Add(card, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {card.Name}: {Posix.Describe(errno)}");
         _card = card;
-        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease ended before the address could answer");
-        Send(neighbours => neighbours.Announce());   // at once: until then clients send to the machine that had it
+        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease expired before the address became active");
+        Send(neighbours => neighbours.Announce());   // Announce immediately: until then, clients send to the previous owner.
         Keep(card, TimeProvider.System.GetTimestamp());
     }
 
@@ -106,9 +106,9 @@ internal sealed class IpResource : IResource
         {
             var card = _card = FindCard();
             OpenNeighbours(card);
-            // One that is gone is not put back: it may have been stopped, and be elsewhere, without the disk having taken the news.
+            // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
             if (_cards.Has(card, _address) && _cards.Amend(card, _address, _prefixLength) == 0) Keep(card, takenAt: null);
-            else _ended.TrySetResult($"{_address} is not on {card.Name} any more");
+            else _ended.TrySetResult($"{_address} is no longer configured on {card.Name}");
         }
         catch (ResourceException e)
         {
@@ -118,13 +118,13 @@ internal sealed class IpResource : IResource
 
     public Task<HealthFinding> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthFinding.Works);
 
-    public string? Rival => _claim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ClaimedFor ? $"{claim.By} claims {_address} too" : null;
+    public string? Rival => _claim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ClaimedFor ? $"address conflict: {claim.By} also claims {_address}" : null;
 
     public void OnRival(Action came) => _rivalCame = came;
 
     public void Announce()
     {
-        if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // many at once are one, or two
+        if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
     }
 
     public bool IsPossible
@@ -137,14 +137,14 @@ internal sealed class IpResource : IResource
             }
             catch (ResourceException)
             {
-                return false;   // no such interface
+                return false;   // The interface does not exist.
             }
         }
     }
 
     public async Task StopAsync(TimeSpan limit)
     {
-        // The address last: users wait from then on until the next machine has it.
+        // Remove the address as late as possible: clients see an outage from then until the next node has it.
         await _over.CancelAsync();
         await _work;
         if (_card is { } card)
@@ -156,7 +156,7 @@ internal sealed class IpResource : IResource
         _neighbours?.Dispose();
     }
 
-    /// <remarks><see cref="StopAsync"/> removes the address.</remarks>
+    /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
     public void LetGo() => _guard.LetGo();
 
     private NetworkCard FindCard()
@@ -174,11 +174,11 @@ internal sealed class IpResource : IResource
         }
         catch (SocketException e)
         {
-            throw new ResourceException($"the neighbours on {card.Name} cannot be heard: {e.Message}");
+            throw new ResourceException($"cannot listen for ARP or neighbour discovery messages on {card.Name}: {e.Message}");
         }
     }
 
-    /// <summary>Waits for another machine that has the address no longer than an earlier owner could answer: one that was suspended and resumed has the rest of its lease.</summary>
+    /// <summary>Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond after a suspend and resume.</summary>
     private async Task OthersAreSilentAsync(NetworkCard card, CancellationToken cancellationToken)
     {
         if (_neighbours is not { } neighbours) return;
@@ -188,16 +188,16 @@ internal sealed class IpResource : IResource
         for (var isFirst = true; neighbours.Claimant() is { } claimant; isFirst = false)
         {
             if (TimeProvider.System.GetElapsedTime(began) > patience) throw IsTaken(card, claimant);
-            if (isFirst) _say($"{_address} is still at {claimant} on {card.Name}; waits {patience.TotalSeconds:0.#} s for it to fall silent");
+            if (isFirst) _say($"{_address} is still in use by {claimant} on {card.Name}; waiting up to {patience.TotalSeconds:0.#} s for that host to release it");
             Send(each => each.Ask());
             await Task.Delay(AskAgain, cancellationToken);
         }
     }
 
     private ResourceException IsTaken(NetworkCard card, string claimant) =>
-        new($"{_address} is in use on the network of {card.Name}; another machine has it: {claimant}. Take it from that machine, or choose another address");
+        new($"address conflict: {_address} is already in use on the network of {card.Name} by host {claimant}. Remove it from that host, or choose another address");
 
-    /// <param name="takenAt">Null: an earlier keeper took it.</param>
+    /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
     private void Keep(NetworkCard card, long? takenAt) => _work = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.KeepOpenAsync(_over.Token))),
         Task.Run(() => RunAsync(() => WatchCardAsync(card))),
@@ -212,15 +212,15 @@ internal sealed class IpResource : IResource
         }
         catch (OperationCanceledException)
         {
-            // It is being stopped.
+            // The resource is being stopped.
         }
         catch (Exception e) when (e is ResourceException or SocketException)
         {
-            _ended.TrySetResult($"{_address} was given back: {e.Message}");
+            _ended.TrySetResult($"{_address} was released: {e.Message}");
         }
         catch (Exception e)
         {
-            _ended.TrySetResult($"{_address} was given back after an unexpected exception in the keeper; please report it: {e}");
+            _ended.TrySetResult($"{_address} was released after an unexpected exception in the keeper; please report it: {e}");
         }
     }
 
@@ -229,19 +229,19 @@ internal sealed class IpResource : IResource
         while (true)
         {
             await _cards.LostAsync(card, _address, _over.Token);
-            if (!_cards.HasCarrier(card)) throw new ResourceException($"{card.Name} has lost its carrier");
+            if (!_cards.HasCarrier(card)) throw new ResourceException($"interface {card.Name} lost its carrier (link down)");
             PutBack(card);
-            await Task.Delay(RemovalPace, _over.Token);   // who removes it again and again shall not keep this machine busy
+            await Task.Delay(RemovalPace, _over.Token);   // Avoid a busy loop if something keeps removing the address.
         }
     }
 
-    /// <summary>Somebody has removed it, as network services do that tidy up when they start. That is no failure: the guard has been there all the while.</summary>
+    /// <summary>Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard stayed in place.</summary>
     private void PutBack(NetworkCard card)
     {
-        if (_guard.RestMilliseconds == 0) throw new ResourceException($"somebody removed it from {card.Name}");
-        if (_cards.Add(card, _address, _prefixLength) is not (0 or Posix.Eexist) and var errno) throw new ResourceException($"somebody removed it from {card.Name}, and it cannot be put back: {Posix.Describe(errno)}");
+        if (_guard.RestMilliseconds == 0) throw new ResourceException($"another program removed it from {card.Name}");
+        if (_cards.Add(card, _address, _prefixLength) is not (0 or Posix.Eexist) and var errno) throw new ResourceException($"another program removed it from {card.Name}, and it cannot be restored: {Posix.Describe(errno)}");
         Announce();
-        _say($"{_address} was put back: somebody had removed it from {card.Name}");
+        _say($"restored {_address} after another program removed it from {card.Name}");
     }
 
     private async Task AnnounceAsync()
@@ -251,14 +251,14 @@ internal sealed class IpResource : IResource
             if (await _mustAnnounce.WaitAsync(said < Repetitions.Length ? Repetitions[said] : Refresh, _over.Token))
             {
                 said = -1;
-                Send(static neighbours => neighbours.Ask());   // whoever has it too answers, and is outlasted
+                Send(static neighbours => neighbours.Ask());   // A conflicting host replies to the probe, which starts the conflict handling.
             }
 
             Tell();
         }
     }
 
-    /// <summary>Another machine that claims the address takes packets away until it is announced again. When it gives the address back, clients go on sending to it until they are told.</summary>
+    /// <summary>Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using that host even after it releases the address.</summary>
     private async Task WatchOthersAsync(NetworkCard card, long? takenAt)
     {
         if (_neighbours is not { } neighbours) return;
@@ -268,11 +268,11 @@ internal sealed class IpResource : IResource
             if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < AnswerLimit) throw IsTaken(card, claimant);
             Tell();
             if (await OutlastAsync(neighbours, claimant)) Announce();
-            else await Task.Delay(InsistPace, _over.Token);   // it says that it has the address and does not answer for it: it may go on like that
+            else await Task.Delay(InsistPace, _over.Token);   // The host claims the address but ignores probes, and may keep doing so.
         }
     }
 
-    /// <summary>Returns when the other machine does not answer for the address any more; false: it never has.</summary>
+    /// <summary>Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.</summary>
     private async Task<bool> OutlastAsync(Neighbours neighbours, string claimant)
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -295,17 +295,17 @@ internal sealed class IpResource : IResource
         var isNew = Rival is null;
         _claim = new Claim(claimant, TimeProvider.System.GetTimestamp());
         if (!isNew) return;
-        _say($"{_address} is here, and {claimant} claims it too; it is announced again until that one is silent");
+        _say($"address conflict: {_address} is active on this node, but {claimant} also claims it; announcing it repeatedly until that host stops");
         _rivalCame();
     }
 
     private void Tell()
     {
-        // ARP passes no packet filter on its way out of here: a keeper that slept must not call for what has gone elsewhere.
+        // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another node.
         if (_guard.RestMilliseconds > 0) Send(neighbours => neighbours.Announce());
     }
 
-    /// <summary>What cannot be sent is no reason to give the address back: if the interface is gone, <see cref="WatchCardAsync"/> says so.</summary>
+    /// <summary>Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchCardAsync"/> reports that.</summary>
     private void Send(Action<Neighbours> send)
     {
         try
@@ -314,7 +314,7 @@ internal sealed class IpResource : IResource
         }
         catch (SocketException e)
         {
-            _say($"the neighbours of {_address} could not be told or asked: {e.Message}");
+            _say($"cannot send a probe or announcement for {_address}: {e.Message}");
         }
     }
 }

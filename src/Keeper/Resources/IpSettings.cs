@@ -3,13 +3,13 @@ using System.Net;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Settings of the type <c>ip</c>.</summary>
-/// <param name="Address">With the length of its network's prefix, as 10.0.0.100/24, or without: that of the interface counts.</param>
-/// <param name="Interface">Null: the one by which this machine reaches the address.</param>
+/// <summary>The settings of an <c>ip</c> resource (virtual IP).</summary>
+/// <param name="Address">The address with a prefix length, such as 10.0.0.100/24. Without one, the prefix length of the interface's subnet is used.</param>
+/// <param name="Interface">The interface name, or null for the interface through which this host routes to the address.</param>
 internal sealed record IpSettings(string Address, string? Interface = null)
 {
-    /// <summary>Reads and checks them. A length of 0 was not said.</summary>
-    /// <exception cref="ResourceException">Names the mistake.</exception>
+    /// <summary>Parses and validates the settings from JSON. A prefix length of 0 in the result means that none was given.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the error.</exception>
     public static (IPAddress Address, int PrefixLength, string? Interface) Parse(string text)
     {
         var settings = new SettingsText("address").Read(text, SettingsJsonContext.Default.IpSettings);
@@ -17,6 +17,6 @@ internal sealed record IpSettings(string Address, string? Interface = null)
         if (settings.Address.Split('/') is [var plain, var length] && IPAddress.TryParse(plain, out var address)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefixLength) && prefixLength > 0 && prefixLength <= 8 * address.GetAddressBytes().Length)
             return (address, prefixLength, settings.Interface);
-        throw new ResourceException($"{settings.Address} is no address, as 10.0.0.100/24");
+        throw new ResourceException($"{settings.Address} is not a valid IP address; expected a value such as 10.0.0.100/24");
     }
 }

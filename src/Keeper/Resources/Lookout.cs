@@ -4,9 +4,9 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Looks for what runs on this machine though the cluster has not started it: at boot, by hand, by a socket or timer, or as an address of the machine's own.</summary>
-/// <remarks>A unit, a script and an address can be asked for. A program of type <c>process</c> looks like any other of its kind.</remarks>
-/// <param name="directory">The keeper's.</param>
+/// <summary>Finds resources that run on this node although the cluster did not start them: started at boot, by hand, or by a socket or timer, or configured as one of the host's own addresses.</summary>
+/// <remarks>Units, scripts and addresses can be queried. A <c>process</c> resource cannot be told apart from other instances of the same program.</remarks>
+/// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class Lookout(string directory, Cards cards, Children children, KeeperLog log)
 {
     private const string StartsByItself = "starts-by-itself";
@@ -16,9 +16,9 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
 
     private static readonly TimeSpan SystemdMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>Names of those that run, and what an operator should know. What does not answer is not known to run.</summary>
-    /// <param name="held">What the cluster has here: only who else starts it is looked for.</param>
-    /// <exception cref="ResourceException">Nobody can be asked now.</exception>
+    /// <summary>Returns the names of the resources found running, and warnings for the operator. A resource whose status query fails is not reported as running.</summary>
+    /// <param name="held">The resources that the cluster runs on this node. They are checked only for other ways of being started.</param>
+    /// <exception cref="ResourceException">The queries cannot be run at the moment.</exception>
     public async Task<(IReadOnlySet<string> Names, IReadOnlyList<SeenRemark> Remarks)> LookAsync(IReadOnlyList<KeeperCommand.Seek> sought, IReadOnlyList<KeeperCommand.Seek> held)
     {
         using var answers = new AnswerPipe(Path.Combine(directory, "look.answer"));
@@ -29,15 +29,15 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
             if (each.Type == "script" && await RunsAsync(each, answers)) seen.Add(each.Name);
         }
 
-        foreach (var remark in remarks.Where(remark => !_said.Contains(remark))) log.Say($"{remark.Name}: {remark.Text}. Type: {remark.Command}");
+        foreach (var remark in remarks.Where(remark => !_said.Contains(remark))) log.Say($"{remark.Name}: {remark.Text}. Run: {remark.Command}");
         _said = [.. remarks];
         return (seen, remarks);
     }
 
-    /// <summary>Tells systemd which units the cluster has on this machine, as they are in its configuration or run here.</summary>
+    /// <summary>Updates the systemd drop-ins for the cluster's units, meaning those configured for this node or running on it.</summary>
     public Task TellSystemdAsync(IEnumerable<KeeperCommand.Seek> resources) => _dropIns.TellAsync(Units(resources).Select(static each => each.Unit));
 
-    /// <summary>The keeper ends for good.</summary>
+    /// <summary>Removes the systemd drop-ins when the keeper shuts down permanently.</summary>
     public Task LeaveSystemdAsync() => _dropIns.ForgetAsync();
 
     private IEnumerable<string> Addresses(IReadOnlyList<KeeperCommand.Seek> sought) =>
@@ -46,7 +46,7 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
     private static List<(string Name, string Unit)> Units(IEnumerable<KeeperCommand.Seek> resources) =>
         [.. resources.Where(static each => each.Type == "systemd").Select(each => (each.Name, TryParse(() => SystemdSettings.Parse(each.Settings))?.Unit)).Where(static each => each.Unit is not null).Select(static each => (each.Name, each.Unit!))];
 
-    /// <summary>One question for all of them: a machine may have hundreds. And one for all sockets, timers and paths that start them.</summary>
+    /// <summary>Queries all units with one systemctl call, because a node may have hundreds. A second call covers the sockets, timers and path units that trigger them.</summary>
     private async Task<(IEnumerable<string> Running, IReadOnlyList<SeenRemark> Remarks)> UnitsAsync(IReadOnlyList<KeeperCommand.Seek> resources, AnswerPipe answers)
     {
         var units = Units(resources);
@@ -57,8 +57,8 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
         List<SeenRemark> remarks = [];
         foreach (var ((name, unit), state) in units.Zip(states))
         {
-            if (state.GetValueOrDefault("UnitFileState") is "enabled" or "enabled-runtime") remarks.Add(new SeenRemark(name, StartsByItself, $"unit {unit} is started at boot, where only the cluster may start it", $"systemctl disable {unit}"));
-            remarks.AddRange(TriggersOf(state).Where(armed.Contains).Select(trigger => new SeenRemark(name, StartsByItself, $"unit {unit} is started by {trigger} too, where only the cluster may start it", $"systemctl disable --now {trigger}")));
+            if (state.GetValueOrDefault("UnitFileState") is "enabled" or "enabled-runtime") remarks.Add(new SeenRemark(name, StartsByItself, $"unit {unit} is enabled to start at boot, but only the cluster may start it", $"systemctl disable {unit}"));
+            remarks.AddRange(TriggersOf(state).Where(armed.Contains).Select(trigger => new SeenRemark(name, StartsByItself, $"unit {unit} is also triggered by {trigger}, but only the cluster may start it", $"systemctl disable --now {trigger}")));
         }
 
         return (units.Where((_, place) => SystemdService.IsUp(states[place].GetValueOrDefault("ActiveState", ""))).Select(static each => each.Name), remarks);
@@ -74,22 +74,22 @@ internal sealed class Lookout(string directory, Cards cards, Children children, 
         try
         {
             var settings = ScriptSettings.Parse(script.Settings);
-            if (!settings.Monitor) return false;   // its status may have side effects, or always report a running service
+            if (!settings.Monitor) return false;   // Its status action may have side effects, or may always report a running service.
             var service = new ScriptService(settings);
             var (how, text) = await answers.AskAsync(children, new ProgramStart(service.Status, "/", ProgramEnvironment.Of(service.Environment, SystemdService.LookMark)), TimeSpan.FromMilliseconds(settings.CheckTimeoutMs));
             return how is { } ended && service.Read(ended, text).State == ServiceState.Running && !await IsMaskedAsync(service, answers);
         }
         catch (ResourceException)
         {
-            return false;   // there is no such script on this machine
+            return false;   // The script does not exist on this node.
         }
     }
 
-    /// <summary>Then its script says that all is well.</summary>
+    /// <summary>Returns whether the script's systemd unit is masked, in which case the script reports success without doing anything.</summary>
     private async Task<bool> IsMaskedAsync(ScriptService service, AnswerPipe answers) =>
         service.Unit is { } unit && await SystemdService.AskAsync(answers, children, SystemdService.LoadStateOf(unit), SystemdMax) == "masked";
 
-    /// <summary>Settings that are wrong are told when the resource is to start.</summary>
+    /// <summary>Parses settings and ignores errors. Invalid settings are reported when the resource is started.</summary>
     private static T? TryParse<T>(Func<T> parse)
     {
         try

@@ -2,7 +2,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The type <c>process</c>: a program that stays in the foreground, with all that it starts.</summary>
+/// <summary>The <c>process</c> resource type: a program that stays in the foreground, together with all of its descendants.</summary>
 internal sealed class ProcessResource : IResource
 {
     private readonly ProcessSettings _settings;
@@ -11,13 +11,13 @@ internal sealed class ProcessResource : IResource
     private readonly Func<CapturedOutput> _open;
     private readonly string _mark;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private CapturedOutput? _output;   // there before anything can print or end
+    private CapturedOutput? _output;   // Opened before any process can print or exit.
     private volatile ProcessFamily _family;
     private volatile bool _letGo;
 
-    /// <param name="mark">A variable of the environment, NAME=VALUE, by which its processes are known.</param>
-    /// <param name="group">For its processes; null: none can be made here.</param>
-    /// <param name="open">Opens its output.</param>
+    /// <param name="mark">The environment variable (NAME=VALUE) that identifies the resource's processes.</param>
+    /// <param name="group">The cgroup for the resource's processes, or null if cgroups are unavailable.</param>
+    /// <param name="open">Opens the pipe and log for the resource's output.</param>
     public ProcessResource(ProcessSettings settings, string mark, ControlGroup? group, Children children, Func<CapturedOutput> open)
     {
         (_settings, _mark, _group, _children, _open) = (settings, mark, group, children, open);
@@ -32,7 +32,7 @@ internal sealed class ProcessResource : IResource
 
     public ProcessKey? Trace => _family.Leader;
 
-    private CapturedOutput Output => _output ?? throw new InvalidOperationException("the output is opened first");
+    private CapturedOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -54,8 +54,8 @@ internal sealed class ProcessResource : IResource
             return;
         }
 
-        if (trace is { } process) Follow(process, () => Task.FromResult("ended; its exit code is not known, because the keeper was started anew meanwhile"));
-        else _ended.TrySetResult("was being started when the keeper ended");
+        if (trace is { } process) Follow(process, () => Task.FromResult("exited; the exit code is unknown because the keeper was restarted in the meantime"));
+        else _ended.TrySetResult("was still starting when the keeper exited");
     }
 
     public bool IsPossible => File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory);
@@ -67,11 +67,11 @@ internal sealed class ProcessResource : IResource
         try
         {
             var how = await ended.WaitAsync(TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken);
-            return how.IsSuccess ? HealthFinding.Works : new HealthFinding(Health.Fails, $"its check {check[0]} {how}{Output.LastWords}");
+            return how.IsSuccess ? HealthFinding.Works : new HealthFinding(Health.Fails, $"health check {check[0]} {how}{Output.LastWords}");
         }
         catch (TimeoutException)
         {
-            return new HealthFinding(Health.Fails, $"its check {check[0]} took longer than {_settings.CheckTimeoutMs} ms");
+            return new HealthFinding(Health.Fails, $"health check {check[0]} timed out after {_settings.CheckTimeoutMs} ms");
         }
         finally
         {
@@ -89,7 +89,7 @@ internal sealed class ProcessResource : IResource
     public void LetGo()
     {
         _letGo = true;
-        // At one blow and without a lock. StopAsync, which follows, finds who is being started right now, and whom only its mark betrays.
+        // Kill everything at once, without a lock. StopAsync runs next and catches processes that are just starting or are identifiable only by their marker.
         if (_group is not null) ProcessFamily.Signal(_group.Keys(), Posix.SignalKill);
         if (Trace is { } leader && ProcessEntry.Of(leader.Id)?.Key == leader) _ = Posix.Kill(-leader.Id, Posix.SignalKill);
     }
@@ -97,14 +97,14 @@ internal sealed class ProcessResource : IResource
     private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command)
     {
         var program = new ProgramStart(command, _settings.Directory, ProgramEnvironment.Of(_settings.Environment, _mark), Output.Path, _group);
-        return _letGo ? throw new ResourceException("the lease ended before it could be started") : _children.Start(program);
+        return _letGo ? throw new ResourceException("the lease expired before the process could be started") : _children.Start(program);
     }
 
-    /// <summary>Many programs go to the background unless they are told not to, and nobody could see there how they fare.</summary>
+    /// <summary>Describes the exit, with a hint if the program daemonized. Many programs do so by default, and the keeper cannot monitor them then.</summary>
     private string Describe(ExitStatus how) =>
-        how.IsSuccess && _family.Living().Count > 0 ? $"{how} and left others in the background, which end with it; it has to stay in the foreground, for which most programs have an option" : how.ToString();
+        how.IsSuccess && _family.Living().Count > 0 ? $"{how} and left background processes, which are stopped too; the program must stay in the foreground (most have an option for that)" : how.ToString();
 
-    /// <summary>From now on this process is the resource.</summary>
+    /// <summary>Makes a process the resource's main process, and starts a thread that reads its output until it exits.</summary>
     private void Follow(ProcessKey process, Func<Task<string>> how)
     {
         _family = new ProcessFamily(_mark, process, _group);

@@ -2,14 +2,14 @@ using System.Text.Json.Serialization;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Settings of the type <c>process</c>.</summary>
-/// <param name="Command">Absolute path of the program, and its arguments as they are: no shell reads them.</param>
-/// <param name="Directory">Where it and its check run.</param>
-/// <param name="Environment">Variables beside those it gets from the keeper.</param>
-/// <param name="Check">A program that ends with exit code 0 while the resource does its work; null: none.</param>
-/// <param name="CheckIntervalMs">Time between two checks, in milliseconds.</param>
-/// <param name="CheckTimeoutMs">A check that takes longer has failed; in milliseconds.</param>
-/// <param name="StartTimeoutMs">A program whose check has not succeeded by then has failed to start; in milliseconds.</param>
+/// <summary>The settings of a <c>process</c> resource.</summary>
+/// <param name="Command">The absolute path of the program, followed by its arguments. No shell interprets them.</param>
+/// <param name="Directory">The working directory of the program and its health check.</param>
+/// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
+/// <param name="Check">The health check command, which exits with code 0 while the resource is healthy. Null for none.</param>
+/// <param name="CheckIntervalMs">The interval between health checks in milliseconds.</param>
+/// <param name="CheckTimeoutMs">The time in milliseconds after which a health check counts as failed.</param>
+/// <param name="StartTimeoutMs">The time in milliseconds within which a health check must succeed, or the start has failed.</param>
 internal sealed record ProcessSettings(
     IReadOnlyList<string> Command,
     string Directory = "/",
@@ -21,15 +21,15 @@ internal sealed record ProcessSettings(
 {
     private static readonly SettingsText Text = new("process");
 
-    /// <summary>Reads and checks them.</summary>
-    /// <exception cref="ResourceException">Names the first mistake.</exception>
+    /// <summary>Parses and validates the settings from JSON.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static ProcessSettings Parse(string text)
     {
         var settings = Text.Read(text, SettingsJsonContext.Default.ProcessSettings);
-        Text.Expect(settings.Command is [['/', ..], ..], "command begins with the absolute path of a program");
-        Text.Expect(settings.Check is null or [['/', ..], ..], "check begins with the absolute path of a program");
-        Text.Expect(settings.Directory is ['/', ..], "directory is an absolute path");
-        Text.Expect(settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms are 1 or more");
+        Text.Expect(settings.Command is [['/', ..], ..], "command must begin with the absolute path of a program");
+        Text.Expect(settings.Check is null or [['/', ..], ..], "check must begin with the absolute path of a program");
+        Text.Expect(settings.Directory is ['/', ..], "directory must be an absolute path");
+        Text.Expect(settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
         Text.ExpectPassable(settings.Environment, settings.Command.Concat(settings.Check ?? []).Append(settings.Directory));
         return settings;
     }

@@ -5,9 +5,9 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The types this keeper knows, by the word that stands in the configuration.</summary>
-/// <param name="directory">The keeper's; logs and pipes lie in it.</param>
-/// <param name="watch">Knows which breaks of the lease have been answered.</param>
+/// <summary>Creates the implementation of each supported resource type, selected by its name in the configuration.</summary>
+/// <param name="directory">The keeper's runtime directory, which contains the logs and output pipes.</param>
+/// <param name="watch">Provides the number of lease expiries handled so far.</param>
 internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatch watch, Cards cards, Children children, KeeperLog log)
 {
     private readonly string _logs = Path.Combine(directory, "log");
@@ -15,8 +15,8 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
     private readonly Segments _segments = new(cards.IsOwn);
     private readonly AddressGuards _guards = new(Posix.Identity(directory), lease, log.Say);
 
-    /// <summary>Makes the class that will act for a start; touches nothing yet.</summary>
-    /// <exception cref="ResourceException">The type is unknown or its settings are wrong.</exception>
+    /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
+    /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
     public IResource Create(HoldRecord record) => record.Type switch
     {
         "process" => new ProcessResource(ProcessSettings.Parse(record.Settings), Mark(record), ControlGroup.Find(record.Group), children, () => Open(record)),
@@ -26,10 +26,10 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
             new UnmonitoredResource(CreateService(record, new ScriptService(settings), settings), record.State is HeldState.Starting),
         "script" when ScriptSettings.Parse(record.Settings) is var settings => CreateService(record, new ScriptService(settings), settings),
         "hook" => new HookResource(HookSettings.Parse(record.Settings), Mark(record), record.State is not HeldState.Starting, children, () => Open(record), text => log.Say($"{record.Name}: {text}")),
-        _ => throw new ResourceException($"this keeper knows no resource of type {record.Type}; it knows: systemd, script, process, ip, hook"),
+        _ => throw new ResourceException($"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook"),
     };
 
-    /// <summary>Guards what an earlier keeper held, all addresses at once: it may have had guards of another kind.</summary>
+    /// <summary>Installs the nftables guard for all adopted addresses in one step, because the previous keeper may have used another guard format.</summary>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
         List<IPAddress> addresses = [.. records.Where(static record => record.Type == "ip").Select(static record => IpSettings.Parse(record.Settings).Address)];
@@ -41,7 +41,7 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
         }
         catch (ResourceException e)
         {
-            guard.Lose(e.Message);   // each gives its address back
+            guard.Lose(e.Message);   // Each ip resource then releases its address.
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
             RanBeforeStart = record.RanBeforeStart,
         };
 
-    /// <summary>Keepers of other directories may use the same holds.</summary>
+    /// <summary>Returns the marker variable for a hold. It includes the directory, because other keepers may use the same hold IDs.</summary>
     private string Mark(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";
 
     private CapturedOutput Open(HoldRecord record)
@@ -66,7 +66,7 @@ internal sealed class ResourceTypes(string directory, LeasePage lease, LeaseWatc
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ResourceException($"its output cannot be captured: {e.Message}");
+            throw new ResourceException($"cannot capture the resource's output: {e.Message}");
         }
 
         return new CapturedOutput(Path.Combine(_pipes, $"{record.Hold}"), new BoundedLog(Path.Combine(_logs, $"{record.Name}.log"), TimeProvider.System));

@@ -4,37 +4,37 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What a script starts and stops: one of init.d, or one that was written for heartbeat.</summary>
-/// <param name="unit">The unit of systemd that has it; null: the script itself starts and stops it.</param>
+/// <summary>A service controlled by a script: an init.d script, or a resource script written for heartbeat.</summary>
+/// <param name="unit">The systemd unit that runs the service, or null if the script starts and stops it directly.</param>
 internal sealed partial class ScriptService(ScriptSettings settings, SystemdService? unit = null) : IService
 {
-    /// <summary>Scripts in here hand over to systemd unless they are told not to, and what they start is no child of the keeper then.</summary>
+    /// <summary>The init script directories. These scripts redirect to systemd unless that is disabled, and the service is then not a child of the keeper.</summary>
     private static readonly string[] InitFolders = ["/etc/init.d", "/etc/rc.d/init.d"];
     private const string DoesNotHandOver = "SYSTEMCTL_SKIP_REDIRECT";
 
-    /// <summary>There while systemd runs the machine, sd_booted(3).</summary>
+    /// <summary>A directory that exists if the host was booted with systemd. See sd_booted(3).</summary>
     private const string SystemdRuns = "/run/systemd/system";
 
-    /// <summary>heartbeat reads standard output alone: a warning beside it says nothing about the service.</summary>
+    /// <summary>A wrapper that discards standard error. heartbeat reads only standard output, so a warning must not affect the status.</summary>
     private static readonly string[] WithoutErrors = ["/bin/sh", "-c", "exec \"$@\" 2>/dev/null", "sh"];
 
-    /// <summary>heartbeat calls scripts from a shell, which also runs those without a #! line.</summary>
+    /// <summary>A wrapper that runs the script from a shell, as heartbeat does, so that scripts without a #! line work.</summary>
     private static readonly string[] ThroughShell = ["/bin/sh", "-c", "exec \"$@\"", "sh"];
 
-    /// <summary>heartbeat repeats a failed stop this often before it trusts the status.</summary>
+    /// <summary>The number of times heartbeat retries a failed stop before it trusts the status.</summary>
     private const int StopRetries = 10;
 
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    // The shell's own words for a program that it cannot execute, and that is not there.
+    // The shell's exit codes for a program that is not executable or not found.
     private const int NotExecutable = 126;
     private const int NotFound = 127;
 
-    /// <summary>Where a script is looked for that is named without its path.</summary>
+    /// <summary>The directories searched for a script that is configured without a path.</summary>
     public static readonly IReadOnlyList<string> Places = ["/etc/membership/resource.d", "/etc/ha.d/resource.d", "/etc/init.d", "/etc/ha.d", "/etc/ha.d/rc.d", "/etc/rc.d/init.d"];
 
     private int _failedStops;
-    private bool _statusDeniedRunning;   // the last status stated that nothing runs, and did not merely omit "running"
+    private bool _statusDeniedRunning;   // The last status explicitly reported "stopped", rather than just omitting "running".
 
     public string Name => $"script {settings.Script}";
 
@@ -52,7 +52,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     public bool IsInstalled => settings.Script[0] == '/' ? File.Exists(settings.Script) : Places.Any(place => IsProgram(Path.Combine(place, settings.Script)));
 
-    public IService BySystemd(IReadOnlyList<string> parts) => new ScriptService(settings, new SystemdService(new SystemdSettings(Unit!)) { Parts = parts });   // it was found by that name
+    public IService BySystemd(IReadOnlyList<string> parts) => new ScriptService(settings, new SystemdService(new SystemdSettings(Unit!)) { Parts = parts });   // Unit is not null: the unit was found by that name.
 
     public IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string>([new(DoesNotHandOver, "1"), .. (settings.Environment ?? new Dictionary<string, string>()).Where(static variable => variable.Key != DoesNotHandOver)]);
 
@@ -61,19 +61,19 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         var line = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault() is { } last ? OneLine.Of(last, OneLine.WordsMax) : null;
         var state = settings.StatusIsText ? ByText(how, text) : ByCode(how);
         _statusDeniedRunning = how.ExitCode is 3 or 7 || NotRunning().IsMatch(text) || text.Contains("stopped", StringComparison.OrdinalIgnoreCase);
-        if (settings.StatusIsText && state != ServiceState.Unknown) return new ServiceAnswer(state, $"says: {line ?? "nothing"}");
+        if (settings.StatusIsText && state != ServiceState.Unknown) return new ServiceAnswer(state, $"reports: {line ?? "(no output)"}");
         var says = state switch
         {
-            ServiceState.Running => "says that it runs",
-            ServiceState.Stopped => "says that it does not run",
-            _ => "does not say whether it runs",
+            ServiceState.Running => "reports that it is running",
+            ServiceState.Stopped => "reports that it is not running",
+            _ => "does not report whether it is running",
         };
-        return new ServiceAnswer(state, $"{says}: its status {how}{(line is null ? "" : $" and said: {line}")}");
+        return new ServiceAnswer(state, $"{says}: the status action {how}{(line is null ? "" : $" and printed: {line}")}");
     }
 
-    /// <summary>Decides whether the service is stopped. Without monitoring the exit code of the stop counts first, as with heartbeat.</summary>
+    /// <summary>Decides whether the service is stopped. Without monitoring, the exit code of the stop action takes precedence, as in heartbeat.</summary>
     /// <param name="stop">The stop command that has just exited.</param>
-    /// <param name="ask">Calls the status.</param>
+    /// <param name="ask">Runs the script's status action.</param>
     public async Task<ServiceAnswer> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceAnswer>> ask)
     {
         if (settings.Monitor) return await ask();
@@ -81,10 +81,10 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         var answer = await ask();
         if (answer.State != ServiceState.Stopped || _statusDeniedRunning) return answer;
         var isGivenUp = !settings.ConfirmsStop && (stop.IsLast || ++_failedStops > StopRetries);
-        return isGivenUp ? answer : new ServiceAnswer(ServiceState.Unknown, $"does not report that it is stopped, and its stop {stop.How}");
+        return isGivenUp ? answer : new ServiceAnswer(ServiceState.Unknown, $"does not report that it is stopped, and the stop action {stop.How}");
     }
 
-    /// <summary>By the Linux Standard Base, "Init Script Actions": 4 is "unknown". Scripts that pass on what another program ends with have codes of their own for "no", as mountpoint has 32; from 126 on it is a shell that says why there is no answer.</summary>
+    /// <summary>Maps a status exit code as in the Linux Standard Base ("Init Script Actions"), where 4 means unknown. Other non-zero codes mean stopped, because scripts pass on codes such as mountpoint's 32. Codes from 126 up are shell errors, so they mean unknown.</summary>
     private static ServiceState ByCode(ExitStatus how) => how.ExitCode switch
     {
         0 => ServiceState.Running,
@@ -92,28 +92,28 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         _ => ServiceState.Stopped,
     };
 
-    /// <summary>A script that could not speak has said nothing.</summary>
+    /// <summary>Derives the state from the status output. The state is unknown if the script could not be run or was killed.</summary>
     private static ServiceState ByText(ExitStatus how, string text) =>
         how.ExitCode is null or NotExecutable or NotFound ? ServiceState.Unknown : SaysThatItRuns(text) ? ServiceState.Running : ServiceState.Stopped;
 
-    /// <summary>As heartbeat does: scripts written for it may end with any exit code. RUNNING in capitals counts too, for a service that is watched all the time.</summary>
+    /// <summary>Matches the status output as heartbeat does, because scripts written for it may exit with any code. Upper-case RUNNING also counts, since the service is monitored continuously.</summary>
     private static bool SaysThatItRuns(string text) =>
         !NotRunning().IsMatch(text)
         && (text.Contains("running", StringComparison.OrdinalIgnoreCase) || text.Contains("OK", StringComparison.Ordinal));
 
-    /// <exception cref="ResourceException">There is no such script.</exception>
+    /// <exception cref="ResourceException">The script was not found.</exception>
     private List<string> Do(string action) => [.. settings.Monitor ? [] : ThroughShell, Find(), .. settings.Arguments ?? [], action];
 
-    /// <summary>Each time anew: a script may come or go while the keeper runs.</summary>
+    /// <summary>Resolves the script's path. It is not cached, because scripts may be added or removed while the keeper runs.</summary>
     private string Find() => settings.Script[0] == '/'
         ? settings.Script
         : Places.Select(place => Path.Combine(place, settings.Script)).FirstOrDefault(IsProgram)
-            ?? throw new ResourceException($"there is no script {settings.Script} in {string.Join(", ", Places)}{(Places.Select(place => Path.Combine(place, settings.Script)).FirstOrDefault(File.Exists) is { } text ? $" that can be executed; type chmod +x {text}" : "")}");
+            ?? throw new ResourceException($"script {settings.Script} not found in {string.Join(", ", Places)}{(Places.Select(place => Path.Combine(place, settings.Script)).FirstOrDefault(File.Exists) is { } text ? $" as an executable file; run chmod +x {text}" : "")}");
 
-    /// <summary>As heartbeat looks for it: a copy that somebody switched off by its mode is passed over.</summary>
-    private static bool IsProgram(string path) => new FileInfo(path) is { Exists: true } file && (file.UnixFileMode & AnyExecute) != 0;   // one look: the file may go meanwhile
+    /// <summary>Returns whether the file exists and is executable. Like heartbeat, the search skips a copy that was disabled with chmod.</summary>
+    private static bool IsProgram(string path) => new FileInfo(path) is { Exists: true } file && (file.UnixFileMode & AnyExecute) != 0;   // A single stat call, because the file may be deleted meanwhile.
 
-    /// <summary>With anything in between: httpd is not currently running.</summary>
+    /// <summary>Matches "not" followed later by "running", as in "httpd is not currently running".</summary>
     [GeneratedRegex("not .*running", RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
     private static partial Regex NotRunning();
 }

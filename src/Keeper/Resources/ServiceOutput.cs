@@ -2,7 +2,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What a service prints: its answers for the keeper, all else for its log, also long after the command that started it has ended.</summary>
+/// <summary>The output pipes of a service: one for status query results, and one that feeds its log, even long after the start command has exited.</summary>
 internal sealed unsafe class ServiceOutput : IDisposable
 {
     private readonly int _end = Posix.OpenEvent(0, Posix.CloseOnExec);
@@ -19,7 +19,7 @@ internal sealed unsafe class ServiceOutput : IDisposable
 
     public AnswerPipe Answers { get; }
 
-    /// <summary>Ends the log and removes the pipes.</summary>
+    /// <summary>Closes the log and deletes the pipes.</summary>
     public void Dispose()
     {
         var one = 1UL;

@@ -4,14 +4,14 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The types <c>systemd</c> and <c>script</c>: started, asked and stopped by a command each, and alive without whoever started them.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Without a timer there is nothing to free in _letGo, and StopAsync disposes of _output.")]
+/// <summary>The <c>systemd</c> and <c>script</c> resource types: services with separate start, status and stop commands that outlive the command that started them.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
 internal sealed class ServiceResource : IResource
 {
-    /// <summary>A stop that comes after the time for it is over has this long to tidy up behind what was killed.</summary>
+    /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
     private static readonly TimeSpan TidyLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>A stop that was cut short gets twice the time in its next attempt, up to this limit.</summary>
+    /// <summary>The upper limit of the cleanup timeout, which doubles each time a stop command is cut short.</summary>
     private static readonly TimeSpan TidyLimitMax = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan StopAgain = TimeSpan.FromSeconds(1);
@@ -31,19 +31,19 @@ internal sealed class ServiceResource : IResource
     private readonly CancellationTokenSource _letGo = new();
     private readonly UnitStop _units;
     private TimeSpan _tidyLimit = TidyLimit;
-    private bool _wasStopKilled;   // its last stop command, by a signal
-    private ServiceOutput? _output;   // there before anything runs
+    private bool _wasStopKilled;   // The last stop command was killed by a signal.
+    private ServiceOutput? _output;   // Opened before any command runs.
     private Task _starting = Task.CompletedTask;
     private Task<bool>? _finding;
-    private volatile ControlGroup? _unit;   // in which systemd has it; null: it does not
+    private volatile ControlGroup? _unit;   // The cgroup of the systemd unit that runs the service, if any.
     private bool _isBegun;
-    private bool _hadSomebody;   // at some time since this keeper has it
-    private int? _restarts;   // by its own manager, as it said last
+    private bool _hadSomebody;   // The service had processes at some point under this keeper.
+    private int? _restarts;   // The service manager's restart count at the last status query.
 
-    /// <param name="mark">A variable of the environment, NAME=VALUE, by which its processes are known.</param>
-    /// <param name="group">For what its commands start; null: none can be made here.</param>
-    /// <param name="open">Opens its output.</param>
-    /// <param name="say">Takes what an operator should know.</param>
+    /// <param name="mark">The environment variable (NAME=VALUE) that identifies the service's processes.</param>
+    /// <param name="group">The cgroup for the processes that its commands start, or null if cgroups are unavailable.</param>
+    /// <param name="open">Opens the pipes and log for the service's output.</param>
+    /// <param name="say">Writes a message to the keeper's log.</param>
     public ServiceResource(IService service, ServiceTimes times, string mark, ControlGroup? group, Children children, Func<ServiceOutput> open, Action<string> say)
     {
         (_service, _times, _group, _children, _open, _say) = (service, times, group, children, open, say);
@@ -62,7 +62,7 @@ internal sealed class ServiceResource : IResource
 
     public bool RanBeforeStart { get; set; }
 
-    private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output is opened first");
+    private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -70,13 +70,13 @@ internal sealed class ServiceResource : IResource
         await ExpectUnmaskedAsync(cancellationToken);
         var before = await AskPatientlyAsync(cancellationToken);
         if (before.State == ServiceState.Unknown) throw new ResourceException($"{_service.Name} {before.Said}");
-        if (_letGo.IsCancellationRequested) throw new ResourceException("the lease ended before it could be started");
+        if (_letGo.IsCancellationRequested) throw new ResourceException("the lease expired before the service could be started");
         _isBegun = true;
         _units.Begin();
         if (before.State == ServiceState.Running)
         {
             RanBeforeStart = true;
-            _say($"{_service.Name} runs already; from now on the cluster stops it too");
+            _say($"{_service.Name} is already running; the cluster now manages it and will also stop it");
             await FindUnitOnceAsync(cancellationToken);
             return;
         }
@@ -86,14 +86,14 @@ internal sealed class ServiceResource : IResource
         try
         {
             var how = await ended.WaitAsync(StartLimit, cancellationToken);
-            // Who waits for systemd is sent away when that executes itself anew, and what was asked for is done all the same.
-            if (!how.IsSuccess && !(_service.KnowsItsEnd && await AskPatientlyAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Changing })) throw new ResourceException($"{_service.Name} cannot be started: its start {how}{Output.Log.LastWords}");
+            // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before failing.
+            if (!how.IsSuccess && !(_service.KnowsItsEnd && await AskPatientlyAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Changing })) throw new ResourceException($"{_service.Name} failed to start: the start command {how}{Output.Log.LastWords}");
             await FindUnitOnceAsync(cancellationToken);
         }
         catch (TimeoutException)
         {
             Kill(process);
-            throw new ResourceException($"{_service.Name} cannot be started: its start took longer than {StartLimit.TotalSeconds} s{Output.Log.LastWords}");
+            throw new ResourceException($"{_service.Name} failed to start: the start command timed out after {StartLimit.TotalSeconds} s{Output.Log.LastWords}");
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class ServiceResource : IResource
         try
         {
             _output = _open();
-            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");   // the next check waits for it
+            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");   // The next health check awaits the result.
         }
         catch (ResourceException e)
         {
@@ -117,7 +117,7 @@ internal sealed class ServiceResource : IResource
     {
         await FindUnitOnceAsync(cancellationToken);
         var answer = await AskAsync(cancellationToken);
-        if (answer.State == ServiceState.Running && await IsMaskedAsync(cancellationToken)) return new HealthFinding(Health.HasEnded, $"{_service.Name} says that it runs and does not: {MaskedSentence}");
+        if (answer.State == ServiceState.Running && await IsMaskedAsync(cancellationToken)) return new HealthFinding(Health.HasEnded, $"{_service.Name} reports that it is running, but it is not: {MaskedSentence}");
         var health = answer.State switch
         {
             ServiceState.Running => Health.Works,
@@ -126,16 +126,16 @@ internal sealed class ServiceResource : IResource
             ServiceState.Stopped => _service.KnowsItsEnd ? Health.HasEnded : Health.Fails,
             _ => Health.IsSilent,
         };
-        // The cluster counts failures, and moves what keeps failing: its own manager would start it for ever.
+        // Treat a restart by systemd as a failure. The cluster counts failures and moves a failing service, whereas systemd would restart it forever.
         var isRestarted = health == Health.Works && answer.Restarts > _restarts;
         if (answer.State != ServiceState.Unknown) _restarts = answer.Restarts;
-        return isRestarted ? new HealthFinding(Health.HasEnded, $"{_service.Name} ended, and systemd has started it again")
+        return isRestarted ? new HealthFinding(Health.HasEnded, $"{_service.Name} exited and was restarted by systemd")
             : health == Health.Works ? HealthFinding.Works : new HealthFinding(health, $"{_service.Name} {answer.Said}", IsAlive: _service.KnowsItsEnd && _unit?.HasSomebody == true);
     }
 
     public async Task RestAsync(TimeSpan time, CancellationToken cancellationToken)
     {
-        // Its manager starts nothing again: what has ended shall not wait for the next check.
+        // systemd does not restart the service, so check immediately when its last process exits instead of waiting for the interval.
         var began = TimeProvider.System.GetTimestamp();
         var hadSomebody = HasSomebody;
         while (time - TimeProvider.System.GetElapsedTime(began) is { Ticks: > 0 } left)
@@ -147,7 +147,7 @@ internal sealed class ServiceResource : IResource
         }
     }
 
-    /// <summary>A process of it is there, as far as the kernel's groups show. Some services have none.</summary>
+    /// <summary>Whether the service's cgroups contain any process. Some services have no processes.</summary>
     private bool HasSomebody
     {
         get
@@ -170,15 +170,15 @@ internal sealed class ServiceResource : IResource
                 while (!await TryStopAsync(IsOver(), limit - TimeProvider.System.GetElapsedTime(asked))) await Task.WhenAny(Task.Delay(StopAgain, _letGo.Token));
             }
 
-            await EndsAsync(_starting, limit);   // two commands at a time would disturb each other
-            if (IsOver()) KillAll();             // before systemd is asked, which may not answer
+            await EndsAsync(_starting, limit);   // Concurrent start and stop commands would interfere with each other.
+            if (IsOver()) KillAll();             // Kill before querying systemd, which may not respond.
             await FindUnitOnceAsync(CancellationToken.None);
-            if (_finding is null) await FindUnitOnceAsync(CancellationToken.None);   // the question that was under way was killed with all else
+            if (_finding is null) await FindUnitOnceAsync(CancellationToken.None);   // Retry: the query in progress was killed along with everything else.
             if (!IsOver()) await _units.PrepareAsync();
             await StopsAsync();
             for (var isSure = false; await RemainsEndAsync(IsOver) && !isSure;)
             {
-                // Whoever was left may have finished his work after the question, like a mount that hung in the kernel.
+                // A leftover process may have completed its work after the status query, such as a mount that was blocked in the kernel. Query again.
                 isSure = (await AskAsync(CancellationToken.None)).State == ServiceState.Stopped;
                 if (!isSure) await StopsAsync();
             }
@@ -187,7 +187,7 @@ internal sealed class ServiceResource : IResource
         _output?.Dispose();
     }
 
-    /// <summary>Returns when no process is left. False: there was none.</summary>
+    /// <summary>Terminates the service's leftover processes and waits until they have exited. Returns false if there were none.</summary>
     private async Task<bool> RemainsEndAsync(Func<bool> isOver)
     {
         var hadFamily = await _family.EndAsync(asks: !isOver(), isOver, () => { });
@@ -196,9 +196,9 @@ internal sealed class ServiceResource : IResource
 
     public void LetGo()
     {
-        // At one blow, but once: its stop, which follows, runs in that group too.
+        // Kill everything at once, but only the first time: the stop command that follows runs in the same cgroup.
         if (_letGo.IsCancellationRequested) return;
-        // Waiters continue on other threads, not on the one that watches the lease.
+        // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
         _letGo.CancelAsync().LogOnFailure("cancelling the commands of a service");
         KillGroups();
     }
@@ -218,10 +218,10 @@ internal sealed class ServiceResource : IResource
     private async Task FindUnitOnceAsync(CancellationToken cancellationToken)
     {
         var finding = _finding is null or { IsFaulted: true } or { IsCanceled: true } ? _finding = FindUnitAsync(cancellationToken) : _finding;
-        if (!await finding) _finding = null;   // it is asked again
+        if (!await finding) _finding = null;   // The next call queries systemd again.
     }
 
-    /// <summary>Systemd may have the service: started at boot or by hand, or because its script handed over. Then it is no child of the keeper. False: systemd did not say.</summary>
+    /// <summary>Checks whether systemd runs the service, because it was started at boot, by hand or by a script redirect. It is then not a child of the keeper. Returns false if systemd did not respond.</summary>
     private async Task<bool> FindUnitAsync(CancellationToken cancellationToken)
     {
         if (_service.Unit is not { } name) return true;
@@ -229,7 +229,7 @@ internal sealed class ServiceResource : IResource
         if (how is not { IsSuccess: true }) return false;
         var said = UnitText.Read(text, 1)[0];
         var place = said.GetValueOrDefault("ControlGroup", "");
-        // A unit that runs nowhere has no group, and an empty name is that of all groups. One that is an alias has the name of the other.
+        // An inactive unit has an empty cgroup path, which would mean the root cgroup. An alias reports the cgroup of the real unit.
         if (Path.GetExtension(place) == ".service" && ControlGroup.Named(place) is { } unit && unit.Processes().Count > 0)
         {
             (_unit, _service) = (unit, _service.BySystemd([]));
@@ -241,7 +241,7 @@ internal sealed class ServiceResource : IResource
         return await FindPartsAsync([.. said.GetValueOrDefault("ConsistsOf", "").Split(' ').Where(static part => part.EndsWith(".service", StringComparison.Ordinal))], cancellationToken);
     }
 
-    /// <summary>A unit without a process may stand for others that run: postgresql.service is nothing but a name for its clusters. False: systemd did not say.</summary>
+    /// <summary>Finds the running parts of a unit that has no process itself, such as postgresql.service, which only groups its database clusters. Returns false if systemd did not respond.</summary>
     private async Task<bool> FindPartsAsync(string[] parts, CancellationToken cancellationToken)
     {
         if (parts.Length == 0) return true;
@@ -249,27 +249,27 @@ internal sealed class ServiceResource : IResource
         if (how is not { IsSuccess: true }) return false;
         string[] running = [.. parts.Zip(UnitText.Read(text, parts.Length)).Where(static part => SystemdService.IsUp(part.Second.GetValueOrDefault("ActiveState", ""))).Select(static part => part.First)];
         if (running.Length > 0) _service = _service.BySystemd(running);
-        if (_service.StopAtOnce is null) return true;   // the script itself stops it
-        // All parts, not only the running ones: a restarted keeper may find them stopping, or failed in their stop.
+        if (_service.StopAtOnce is null) return true;   // The script stops the service, not systemd.
+        // Track all parts, not only the running ones: a restarted keeper may find them stopping, or failed during their stop.
         var isKnown = true;
         foreach (var part in parts) isKnown &= await _units.LearnAsync(part, cancellationToken) is not null;
         return isKnown;
     }
 
-    /// <summary>Of a script whose unit is masked: Debian's functions for init scripts end it at once then, with exit code 0 whatever it was asked.</summary>
+    /// <summary>Throws if a script's systemd unit is masked. Debian's init script functions then exit immediately with code 0 for every action.</summary>
     private async Task ExpectUnmaskedAsync(CancellationToken cancellationToken)
     {
         if (!_service.KnowsItsEnd && await AskIfMaskedAsync(cancellationToken)) throw new ResourceException($"{_service.Name} cannot be started: {MaskedSentence}");
     }
 
-    /// <summary>What has a process is not asked about: that is the rule, and costs nothing.</summary>
+    /// <summary>Returns whether a script's unit is masked. In the common case that the service has processes, systemd is not queried.</summary>
     private async Task<bool> IsMaskedAsync(CancellationToken cancellationToken) => !_service.KnowsItsEnd && !HasSomebody && await AskIfMaskedAsync(cancellationToken);
 
     private async Task<bool> AskIfMaskedAsync(CancellationToken cancellationToken) => _service.Unit is { } unit && await QueryAsync(SystemdService.LoadStateOf(unit), cancellationToken) is ({ IsSuccess: true }, var said) && said.Trim() == "masked";
 
-    private string MaskedSentence => $"its unit {_service.Unit} is masked on this machine, and scripts of init.d do nothing then. Type: systemctl unmask {_service.Unit}";
+    private string MaskedSentence => $"its unit {_service.Unit} is masked on this node, so its init.d script does nothing. Run: systemctl unmask {_service.Unit}";
 
-    /// <summary>Stops it once. False: it still runs, and there is time to try again.</summary>
+    /// <summary>Makes one stop attempt. Returns false if the service is still running and the stop should be retried.</summary>
     private async Task<bool> TryStopAsync(bool isOver, TimeSpan left)
     {
         if (isOver)
@@ -288,12 +288,12 @@ internal sealed class ServiceResource : IResource
             if (_tidyLimit * 2 <= TidyLimitMax) _tidyLimit *= 2;
         }
 
-        if (!hasEnded && isOver && _units.IsStopCommandRunning) return false;   // systemd limits it by TimeoutStopSec=
+        if (!hasEnded && isOver && _units.IsStopCommandRunning) return false;   // systemd limits the stop command with TimeoutStopSec=.
         if (hasEnded && WasCutShort(await stopping, isOver)) return false;
         var answer = hasEnded
             ? await _service.ConfirmStopAsync(
                 new StopAttempt(await stopping, isOver, RanBeforeStart), () => AskAsync(CancellationToken.None))
-            : new ServiceAnswer(ServiceState.Running, "does not stop");
+            : new ServiceAnswer(ServiceState.Running, "is still running");
         if (answer.State == ServiceState.Stopped)
         {
             if (await DoubtAsync() is not { } doubt) return true;
@@ -301,31 +301,31 @@ internal sealed class ServiceResource : IResource
         }
 
         var isMasked = hasEnded && answer.State == ServiceState.Running && !_service.KnowsItsEnd && await AskIfMaskedAsync(CancellationToken.None);
-        // Its script does nothing any more. What has processes ends with them, and they are ended next; a mounted disk is still there.
+        // A masked script does nothing. A service with processes is stopped by killing them next; one without, such as a mount, stays active.
         if (isMasked && (HasSomebody || _hadSomebody)) return true;
         if (!isOver) return false;
-        throw new ResourceException(isMasked ? $"{_service.Name} does not stop what it has started: {MaskedSentence}" : $"{_service.Name} {answer.Said}, though it was stopped{Output.Log.LastWords}");
+        throw new ResourceException(isMasked ? $"{_service.Name} cannot stop what it started: {MaskedSentence}" : $"the stop failed: {_service.Name} {answer.Said}{Output.Log.LastWords}");
     }
 
-    /// <summary>Whether a stop command must be repeated whatever the status says, because it may have done only half of its work.</summary>
+    /// <summary>Returns whether a stop command was interrupted and must be repeated regardless of the status, because it may have done only part of its work.</summary>
     private bool WasCutShort(ExitStatus how, bool wasForced)
     {
-        // Repeated only once: a script that ends its service with killall may kill itself every time.
+        // Repeat only once: a script that stops its service with killall may kill itself every time.
         var isFirstKill = how.ExitCode is null && !_wasStopKilled;
         var hasLeaseEnded = !wasForced && _letGo.IsCancellationRequested;
         _wasStopKilled = how.ExitCode is null && !hasLeaseEnded;
         return isFirstKill || hasLeaseEnded;
     }
 
-    /// <summary>Why a unit that is down does not count as stopped; null if it does. For a script, its own status decides.</summary>
+    /// <summary>Returns why the stop of an inactive unit is not confirmed, or null if it is. For a script, its own status decides.</summary>
     private async Task<string?> DoubtAsync()
     {
         if (!_service.KnowsItsEnd) return null;
         await FindUnitOnceAsync(CancellationToken.None);
-        return _finding is null ? $"systemd does not report which units belong to {_service.Name}" : await _units.DoubtAsync();
+        return _finding is null ? $"systemd did not report which units belong to {_service.Name}" : await _units.DoubtAsync();
     }
 
-    /// <summary>At a shutdown systemd lets a unit of the cluster wait for the end of the daemon, which waits for the end of the unit.</summary>
+    /// <summary>Bypasses systemd's job queue if the stop is slow. At shutdown, systemd queues the unit's stop behind the daemon's, while the daemon waits for the unit: a deadlock.</summary>
     private async Task HurryAsync(Task stopping)
     {
         if (_service.StopAtOnce is not null && await Task.WhenAny(stopping, Task.Delay(HurryAfter)) != stopping) await SkipQueueAsync();
@@ -333,11 +333,11 @@ internal sealed class ServiceResource : IResource
 
     private async Task SkipQueueAsync()
     {
-        // The first stop command ends together with this one.
+        // The original stop command returns when this one completes.
         if (_service.StopAtOnce is { } atOnce && (await AskAsync(CancellationToken.None)).Waits) _ = Run(atOnce, Output.Log.Path);
     }
 
-    /// <summary>Kills what a manager runs until that has obeyed: before it knows of the stop it may start anew what was killed.</summary>
+    /// <summary>Repeatedly kills the unit's processes until the stop command returns. Until systemd has processed the stop, it may restart what was killed.</summary>
     private async Task ForceAsync(Task stopping)
     {
         var since = TimeProvider.System.GetTimestamp();
@@ -355,10 +355,10 @@ internal sealed class ServiceResource : IResource
         }
     }
 
-    /// <summary>Returns when a command has ended, its time is over, or the lease is.</summary>
+    /// <summary>Waits until a command exits, the timeout elapses or the lease expires.</summary>
     private async Task EndsAsync(Task command, TimeSpan limit) => await Task.WhenAny(command, Task.Delay(limit > TimeSpan.Zero ? limit : TimeSpan.Zero, _letGo.Token));
 
-    /// <summary>Before it was started: one question without an answer is no reason not to.</summary>
+    /// <summary>Queries the status, retrying while there is no response. One unanswered query must not make a start fail.</summary>
     private async Task<ServiceAnswer> AskPatientlyAsync(CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -373,10 +373,10 @@ internal sealed class ServiceResource : IResource
     private async Task<ServiceAnswer> AskAsync(CancellationToken cancellationToken)
     {
         var (how, text) = await QueryAsync(_service.Status, cancellationToken);
-        return how is { } ended ? _service.Read(ended, text) : new ServiceAnswer(ServiceState.Unknown, $"did not say within {_times.CheckTimeoutMs} ms how it is");
+        return how is { } ended ? _service.Read(ended, text) : new ServiceAnswer(ServiceState.Unknown, $"did not respond to a status query within {_times.CheckTimeoutMs} ms");
     }
 
-    /// <summary>Who is asked may hang, and nothing is stopped meanwhile: he is killed with the lease. What is asked after that belongs to the stop.</summary>
+    /// <summary>Runs a query command. It is killed when the lease expires, because a hung query would delay the stop. Queries made after that are part of the stop and run normally.</summary>
     private async Task<(ExitStatus? How, string Text)> QueryAsync(IReadOnlyList<string> command, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _letGo.IsCancellationRequested ? default : _letGo.Token);
@@ -387,6 +387,6 @@ internal sealed class ServiceResource : IResource
 
     private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command, string output) => _children.Start(new ProgramStart(command, "/", _environment, output, _group));
 
-    /// <summary>With all that is in its session.</summary>
+    /// <summary>Kills a command together with its process group.</summary>
     private static void Kill(ProcessKey process) => _ = Posix.Kill(-process.Id, Posix.SignalKill);
 }

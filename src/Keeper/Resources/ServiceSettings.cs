@@ -1,47 +1,47 @@
 namespace Membership.Keeper.Resources;
 
-/// <summary>When a service is asked how it is, and how long it may take; in milliseconds.</summary>
-/// <remarks>Settable: the generated reader would write zeros into what can only be initialized and is not in the text.</remarks>
+/// <summary>The health check interval and the timeouts of a service, in milliseconds.</summary>
+/// <remarks>The properties are settable because the generated JSON reader would overwrite the defaults of absent init-only properties with zero.</remarks>
 internal abstract record ServiceTimes
 {
-    /// <summary>Time between two questions.</summary>
+    /// <summary>The interval between status queries, in milliseconds.</summary>
     public int CheckIntervalMs { get; set; } = 10_000;
 
-    /// <summary>Who has not answered by then has failed.</summary>
+    /// <summary>The time in milliseconds after which a status query counts as failed.</summary>
     public int CheckTimeoutMs { get; set; } = 10_000;
 
-    /// <summary>Who does not run by then has failed to start.</summary>
+    /// <summary>The time in milliseconds within which the service must be running, or the start has failed.</summary>
     public int StartTimeoutMs { get; set; } = 60_000;
 
-    /// <summary>Names the first mistake.</summary>
-    /// <exception cref="ResourceException">There is one.</exception>
-    public void Check() => Text.Expect(CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms are 1 or more");
+    /// <summary>Checks that the interval and the timeouts are positive.</summary>
+    /// <exception cref="ResourceException">A value is invalid.</exception>
+    public void Check() => Text.Expect(CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
 
     protected static SettingsText Text { get; } = new("service");
 }
 
-/// <summary>Settings of the type <c>systemd</c>.</summary>
-/// <param name="Unit">With its ending, as nginx.service.</param>
+/// <summary>The settings of a <c>systemd</c> resource.</summary>
+/// <param name="Unit">The unit name with its suffix, such as nginx.service.</param>
 internal sealed record SystemdSettings(string Unit) : ServiceTimes
 {
-    /// <summary>Reads and checks them.</summary>
-    /// <exception cref="ResourceException">Names the first mistake.</exception>
+    /// <summary>Parses and validates the settings from JSON.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static SystemdSettings Parse(string text)
     {
         var settings = Text.Read(text, SettingsJsonContext.Default.SystemdSettings);
         settings.Check();
-        Text.Expect(settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit is the name of a unit");
+        Text.Expect(settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit must be a valid systemd unit name");
         return settings;
     }
 }
 
-/// <summary>Settings of the type <c>script</c>.</summary>
-/// <param name="Script">Its absolute path, or a name that is looked for in <see cref="ScriptService.Places"/>.</param>
-/// <param name="Arguments">Before the action.</param>
-/// <param name="Environment">Variables beside those it gets from the keeper.</param>
-/// <param name="StatusIsText">Its status is what it prints, as heartbeat understands it; false: its exit code, as of an init script.</param>
-/// <param name="Monitor">False: its status is called only around its start and stop, as heartbeat does.</param>
-/// <param name="ConfirmsStop">Without <paramref name="Monitor"/>: it is exclusive, so a doubtful stop counts as failed.</param>
+/// <summary>The settings of a <c>script</c> resource.</summary>
+/// <param name="Script">The script's absolute path, or a name to search for in <see cref="ScriptService.Places"/>.</param>
+/// <param name="Arguments">The arguments to pass before the action.</param>
+/// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
+/// <param name="StatusIsText">If true, the status is read from the script's output, as in heartbeat. If false, it is the exit code, as for an init script.</param>
+/// <param name="Monitor">If false, the status action runs only around the start and the stop, as in heartbeat.</param>
+/// <param name="ConfirmsStop">Applies when <paramref name="Monitor"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.</param>
 internal sealed record ScriptSettings(
     string Script,
     IReadOnlyList<string>? Arguments = null,
@@ -50,13 +50,13 @@ internal sealed record ScriptSettings(
     bool Monitor = true,
     bool ConfirmsStop = false) : ServiceTimes
 {
-    /// <summary>Reads and checks them.</summary>
-    /// <exception cref="ResourceException">Names the first mistake.</exception>
+    /// <summary>Parses and validates the settings from JSON.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static ScriptSettings Parse(string text)
     {
         var settings = Text.Read(text, SettingsJsonContext.Default.ScriptSettings);
         settings.Check();
-        Text.Expect(settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')), "script is an absolute path, or a name without a slash");
+        Text.Expect(settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')), "script must be an absolute path or a name without a slash");
         Text.ExpectPassable(settings.Environment, (settings.Arguments ?? []).Append(settings.Script));
         return settings;
     }

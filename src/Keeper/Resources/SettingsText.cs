@@ -3,34 +3,34 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Reads the settings of a resource and refuses them with a sentence.</summary>
-/// <param name="what">Whose they are, for sentences, like <c>process</c>.</param>
+/// <summary>Deserializes and validates a resource's JSON settings, reporting errors as messages for the operator.</summary>
+/// <param name="what">The kind of resource to name in error messages, such as <c>process</c>.</param>
 internal sealed class SettingsText(string what)
 {
-    /// <exception cref="ResourceException">They are not what this type has.</exception>
+    /// <exception cref="ResourceException">The JSON does not match the settings of this resource type.</exception>
     public T Read<T>(string text, JsonTypeInfo<T> type)
     {
         try
         {
-            return JsonSerializer.Deserialize(text, type) ?? throw new JsonException("null is no object");
+            return JsonSerializer.Deserialize(text, type) ?? throw new JsonException("expected an object, not null");
         }
         catch (JsonException e)
         {
-            throw new ResourceException($"the settings of the {what} cannot be read: {e.Message}");
+            throw new ResourceException($"cannot parse the {what} settings: {e.Message}");
         }
     }
 
-    /// <exception cref="ResourceException">The rule does not hold.</exception>
+    /// <exception cref="ResourceException">The condition is false.</exception>
     public void Expect(bool holds, string rule)
     {
-        if (!holds) throw new ResourceException($"the settings of the {what} are wrong: {rule}");
+        if (!holds) throw new ResourceException($"invalid {what} settings: {rule}");
     }
 
-    /// <exception cref="ResourceException">Some of it cannot be given to a program.</exception>
+    /// <exception cref="ResourceException">A variable or argument cannot be passed to a program.</exception>
     public void ExpectPassable(IReadOnlyDictionary<string, string>? environment, IEnumerable<string> texts)
     {
         var variables = environment ?? new Dictionary<string, string>();
-        Expect(variables.Keys.All(name => name.Length > 0 && !name.Contains('=')), "a name in environment has a character and no '='");
-        Expect(texts.Concat(variables.Keys).Concat(variables.Values).All(value => value is not null && !value.Contains('\0')), "no text is null or holds the character 0");
+        Expect(variables.Keys.All(name => name.Length > 0 && !name.Contains('=')), "environment variable names must not be empty or contain '='");
+        Expect(texts.Concat(variables.Keys).Concat(variables.Values).All(value => value is not null && !value.Contains('\0')), "values must not be null or contain a NUL character");
     }
 }

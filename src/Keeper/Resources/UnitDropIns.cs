@@ -2,9 +2,9 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Tells systemd, until the next boot, that the cluster has certain units: they are not started again by systemd itself, and at a shutdown they end after the daemon, which stops them in the cluster's order.</summary>
-/// <remarks>Not thread-safe. Where this process may not write for systemd, a unit that is started again is still noticed by its count of restarts.</remarks>
-/// <param name="directory">The keeper's: another keeper of this machine has files of its own.</param>
+/// <summary>Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, and make a shutdown stop the daemon first, so that it can stop the units in the cluster's order.</summary>
+/// <remarks>Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.</remarks>
+/// <param name="directory">The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.</param>
 internal sealed class UnitDropIns(string directory, Children children, KeeperLog log)
 {
     private const string Daemon = "membershipd.service";
@@ -12,21 +12,21 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
 
     private static readonly TimeSpan CommandMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>An operator may change the order of units at any time, for example by enabling the daemon.</summary>
+    /// <summary>The interval for rechecking unit ordering, which an operator can change at any time, for example by enabling the daemon.</summary>
     private static readonly TimeSpan CheckOrderAgain = TimeSpan.FromMinutes(1);
 
-    /// <summary>Drop-ins of all folders are read in the order of their names: this one comes last.</summary>
+    /// <summary>The drop-in's file name. systemd applies drop-ins from all directories in name order, so the prefix makes this one apply last.</summary>
     private readonly string _name = $"zz{Tail(directory.Replace('/', '-'))}.conf";
 
     private SortedSet<string> _told = new(StringComparer.Ordinal);
     private SortedSet<string> _before = new(StringComparer.Ordinal);
     private bool _isFirst = true;
     private bool _mustReload;
-    private long? _orderedAt;   // when systemd last reported the order of the units; null: it did not answer
-    private HashSet<string> _unordered = [];   // the warnings that were logged
+    private long? _orderedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
+    private HashSet<string> _unordered = [];   // The ordering warnings that were already logged.
 
-    /// <summary>From now on these units are the cluster's, and no others.</summary>
-    /// <param name="units">As the configuration of this machine has them, and what runs. One is given up only when it is missing twice: what is just between the two is in neither.</param>
+    /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
+    /// <param name="units">The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive calls, because a unit in transition can briefly be in neither set.</param>
     public async Task TellAsync(IEnumerable<string> units)
     {
         var now = new SortedSet<string>(units.Where(IsName), StringComparer.Ordinal);
@@ -39,7 +39,7 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
             using var answers = new AnswerPipe(Path.Combine(directory, "units.answer"));
             if (await FolderAsync(answers) is not { } folder)
             {
-                _isFirst = wanted.Count > 0;   // with nothing to say it need not be asked again
+                _isFirst = wanted.Count > 0;   // With no units, there is no need to query systemd again.
                 return;
             }
 
@@ -49,12 +49,12 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            if (_isFirst) log.Say($"systemd cannot be told which units the cluster runs, and starts them again by itself as their files say: {e.Message}");
+            if (_isFirst) log.Say($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
             (_isFirst, _told, _orderedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
 
-    /// <summary>The keeper ends for good: the units are the machine's again. While the machine goes down they stay in their order.</summary>
+    /// <summary>Removes all drop-ins when the keeper stops permanently. During a host shutdown they are kept, to preserve the stop order.</summary>
     public async Task ForgetAsync()
     {
         if (_told.Count == 0) return;
@@ -65,14 +65,14 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         }
         catch (ResourceException)
         {
-            return;   // a full /run: they are gone with the next boot
+            return;   // /run is full. The drop-ins disappear at the next boot.
         }
 
         _before.Clear();
         await TellAsync([]);
     }
 
-    /// <summary>Null: systemd does not run this machine, or does not answer now.</summary>
+    /// <summary>Returns systemd's runtime unit directory, or null if the host does not run systemd or systemd does not respond.</summary>
     private async Task<string?> FolderAsync(AnswerPipe answers)
     {
         if (!File.Exists(SystemdService.Program)) return null;
@@ -80,13 +80,13 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         return places?.Split(' ').FirstOrDefault(static place => place.StartsWith("/run/", StringComparison.Ordinal) && (place.EndsWith("/systemd/system", StringComparison.Ordinal) || place.EndsWith("/systemd/user", StringComparison.Ordinal)));
     }
 
-    /// <summary>Brings the files in line with what is wanted. True: systemd has not read all of them.</summary>
+    /// <summary>Creates, updates and deletes drop-in files to match the wanted units. Returns true if systemd needs a reload.</summary>
     private async Task<bool> WriteAsync(string folder, SortedSet<string> wanted, AnswerPipe answers)
     {
         var isChanged = false;
         foreach (var path in Directory.Exists(folder) ? Directory.GetFiles(folder, _name, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
         {
-            var place = Path.GetDirectoryName(path)!;   // it lies in one
+            var place = Path.GetDirectoryName(path)!;   // A file always has a parent directory.
             if (wanted.Contains(Path.GetFileNameWithoutExtension(place))) continue;
             File.Delete(path);
             if (Directory.GetFileSystemEntries(place).Length == 0) Directory.Delete(place);
@@ -101,11 +101,11 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(folder, $"{unit}.d", _name);
-            if (order is null && File.Exists(path)) continue;   // an unknown order changes nothing; systemd is asked again
+            if (order is null && File.Exists(path)) continue;   // Keep the file while the ordering is unknown. The next call queries again.
             var text = TextFor(unit, hasOrder: order is not null && order.PathFrom(unit) is null);
             if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
             {
-                Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // the line above gave it one
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
                 await File.WriteAllTextAsync(path, text);
                 isChanged = true;
             }
@@ -121,32 +121,32 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         HashSet<string> warnings =
         [
             .. units.Select(order.PathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
-                $"unit {path[0]} cannot be ordered before {Daemon}, because it starts after it ({string.Join(" after ", path)}). "
-                + "At a shutdown systemd stops it before the cluster does, out of order. Remove that After= from the unit"),
+                $"unit {path[0]} cannot be ordered before {Daemon}, because it is configured to start after it ({string.Join(" after ", path)}). "
+                + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. Remove that After= dependency from the unit"),
         ];
         foreach (var warning in warnings.Except(_unordered)) log.Say(warning);
         _unordered = warnings;
     }
 
-    /// <param name="hasOrder">False for a unit that starts after the daemon. systemd would drop a job of the resulting cycle.</param>
+    /// <param name="hasOrder">Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the resulting cycle.</param>
     private static string TextFor(string unit, bool hasOrder)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
-            + "[Unit]\nCollectMode=inactive\n"   // systemd must not forget a failed stop
+            + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
             + (hasOrder ? $"Before={Daemon}\n" : "")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
     }
 
     private async Task<bool> ReloadAsync(AnswerPipe answers)
     {
-        log.Say($"systemd is told which units the cluster runs: {(_told.Count == 0 ? "none" : string.Join(", ", _told))}");
+        log.Say($"reloading systemd to apply drop-ins for the cluster's units: {(_told.Count == 0 ? "none" : string.Join(", ", _told))}");
         return await AskAsync(answers, "daemon-reload") is not null;
     }
 
-    /// <summary>Null: it did not succeed.</summary>
+    /// <summary>Runs systemctl with the given arguments and returns its output, or null if it fails.</summary>
     private Task<string?> AskAsync(AnswerPipe answers, params string[] words) => SystemdService.AskAsync(answers, children, [SystemdService.Program, .. words], CommandMax);
 
-    /// <summary>By systemd.unit(5); nothing else may become a path.</summary>
+    /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
     private static bool IsName(string unit) => unit.Length is > 0 and < 256 && unit[0] != '.' && unit.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is ':' or '-' or '_' or '.' or '\\' or '@');
 
     private static string Tail(string text) => text.Length > NameMax ? text[^NameMax..] : text;

@@ -1,13 +1,13 @@
 namespace Membership.Keeper.Resources;
 
-/// <summary>systemd's start order around some units: which of them start after a given unit, directly or through others.</summary>
+/// <summary>The systemd ordering dependencies of a set of units, used to find which of them start after a given unit, directly or transitively.</summary>
 /// <remarks>
 /// The property <c>After</c> also lists the implicit dependencies: a target is ordered after the units that it wants, and after
 /// every loaded unit that names it in <c>Before=</c>.
 /// </remarks>
 internal sealed class UnitOrder
 {
-    /// <summary>Most units of a host are ordered before these, so the search skips them if the other unit is ordered after them.</summary>
+    /// <summary>Early boot targets that most of a host's units are ordered before. The search skips them if the target unit starts after them.</summary>
     private static readonly string[] EarlyBoot = ["sysinit.target", "basic.target"];
 
     private readonly Dictionary<string, string[]> _after = [];
@@ -15,9 +15,9 @@ internal sealed class UnitOrder
 
     private UnitOrder(string other) => _other = other;
 
-    /// <summary>Asks systemd, with one query per level of dependencies. Null if it did not answer one of them.</summary>
-    /// <param name="other">The unit that <see cref="PathFrom"/> looks for.</param>
-    /// <param name="show">Returns the output of <c>systemctl show --property=Id,After</c> for some units; null if that failed.</param>
+    /// <summary>Reads the ordering from systemd, with one query per dependency level. Returns null if any query fails.</summary>
+    /// <param name="other">The target unit that <see cref="PathFrom"/> searches for.</param>
+    /// <param name="show">Returns the output of <c>systemctl show --property=Id,After</c> for the given units, or null on failure.</param>
     public static async Task<UnitOrder?> ReadAsync(IEnumerable<string> units, string other, Func<IReadOnlyList<string>, Task<string?>> show)
     {
         var order = new UnitOrder(other);
@@ -39,7 +39,7 @@ internal sealed class UnitOrder
         return order;
     }
 
-    /// <summary>The shortest chain from this unit to the other one, each ordered after the next; null if there is none.</summary>
+    /// <summary>Returns the shortest chain of <c>After</c> dependencies from a unit to the target unit, or null if there is none.</summary>
     public IReadOnlyList<string>? PathFrom(string unit)
     {
         HashSet<string> seen = [unit];
@@ -52,7 +52,7 @@ internal sealed class UnitOrder
         return null;
     }
 
-    /// <summary>systemctl quotes a name that contains a backslash, and doubles the backslash.</summary>
+    /// <summary>Undoes systemctl's quoting: it quotes a name that contains a backslash, and doubles the backslash.</summary>
     private static string Unquote(string name) =>
         name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name;
 }

@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What systemd reports about one unit: where its workload runs, and whether a stop has provably ended it.</summary>
-/// <remarks>Every verdict follows from the report alone, so a restarted keeper reaches the same one.</remarks>
+/// <summary>A snapshot of a systemd unit's properties, used to decide where its workload runs and whether a stop has provably ended it.</summary>
+/// <remarks>Every conclusion depends only on the snapshot, so a restarted keeper reaches the same one.</remarks>
 internal sealed class UnitReport
 {
-    /// <summary>With this variable in <c>Environment=</c>, a unit overrides <see cref="HasExternalWorkload"/>.</summary>
+    /// <summary>The variable that a unit can set in <c>Environment=</c> to override <see cref="HasExternalWorkload"/>.</summary>
     private const string Workload = "MEMBERSHIP_WORKLOAD";
 
     private const string Properties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
@@ -38,27 +38,27 @@ internal sealed class UnitReport
 
     public bool HasJob => Text("Job") is not ("" or "0");
 
-    /// <summary>The path of its cgroup; empty if it has none.</summary>
+    /// <summary>The unit's cgroup path, or empty if it has none.</summary>
     public string Group => Text("ControlGroup");
 
-    /// <summary>The ID of its main process; 0 if there is none.</summary>
+    /// <summary>The PID of the unit's main process, or 0 if there is none.</summary>
     public int MainProcess => (int)Number("MainPID");
 
-    /// <summary>The ID of the running <c>ExecStop=</c>, <c>ExecStopPost=</c> or <c>umount</c>; 0 if there is none.</summary>
+    /// <summary>The PID of the running <c>ExecStop=</c>, <c>ExecStopPost=</c> or <c>umount</c> command, or 0 if there is none.</summary>
     public int StopProcess => IsStopping ? (int)Number("ControlPID") : 0;
 
-    /// <summary>Whether the workload may outlive the unit's processes, as a container, a guest or a mount does.</summary>
+    /// <summary>Whether the workload can outlive the unit's processes, as a container, a virtual machine or a mount does.</summary>
     public bool HasExternalWorkload => Declares("external") || (!Declares("internal") && (HasNoMainProcess || CallsManager));
 
-    /// <summary>Whether the unit has a stop command that a SIGKILL for all its processes must not end or skip.</summary>
+    /// <summary>Whether the unit has stop commands that must run, so that killing all its processes must not abort or skip them.</summary>
     public bool NeedsStopCommands => !Declares("internal") && _stop.Concat(_cleanup).Any(static command => !command.OnlySignals);
 
-    /// <summary>Whether only its main process can end the external workload, by forwarding systemd's SIGTERM.</summary>
+    /// <summary>Whether only the unit's main process can stop the external workload, by forwarding systemd's SIGTERM.</summary>
     public bool NeedsTermination =>
         HasExternalWorkload && !HasNoMainProcess
         && _stop.All(static command => command.OnlySignals) && !_cleanup.Any(static command => command.CallsManager);
 
-    /// <summary>Whether its stop commands may fail, and so prove nothing, if they find the unit's processes already killed.</summary>
+    /// <summary>Whether the unit's stop commands may fail, and so prove nothing, if its processes have already been killed.</summary>
     public bool NeedsProcessesToStop => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && Text("Type") == "oneshot";
 
     private bool CallsManager =>
@@ -70,7 +70,7 @@ internal sealed class UnitReport
         Text("RemainAfterExit") == "yes"
         && (Text("Type") == "oneshot" || Number("ExecMainPID") == 0 || (HasMainExitedFirst && Number("ExecMainStatus") == 0));
 
-    /// <summary>The main process exited while the unit was active, and not as a result of the stop.</summary>
+    /// <summary>Whether the main process exited while the unit was active, rather than as a result of the stop.</summary>
     private bool HasMainExitedFirst =>
         Number("ExecMainCode") == Exited
         && (State == "active" || Number("ExecMainExitTimestampMonotonic") <= Number("ActiveExitTimestampMonotonic"));
@@ -79,13 +79,13 @@ internal sealed class UnitReport
 
     private bool WasKilled => Text("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
 
-    /// <summary>The command that asks for a report.</summary>
+    /// <summary>Returns the systemctl command whose output this class parses.</summary>
     public static IReadOnlyList<string> Query(string unit) => [SystemdService.Program, "show", $"--property={Properties}", "--", unit];
 
-    /// <summary>Why the workload of a unit that is down may still run; null if it has ended.</summary>
-    /// <remarks>Stopping a failed unit runs no command, so the verdict stands until the unit is started or reset.</remarks>
-    /// <param name="since">CLOCK_MONOTONIC microseconds. An earlier failure belongs to an earlier start.</param>
-    /// <param name="wasStartInterrupted">The stop was requested while the unit was still starting.</param>
+    /// <summary>Returns why the workload of an inactive or failed unit may still be running, or null if it has ended.</summary>
+    /// <remarks>Stopping a failed unit runs no command, so the result stays the same until the unit is started or reset.</remarks>
+    /// <param name="since">When the resource was started, in CLOCK_MONOTONIC microseconds. Earlier failures belong to an earlier run.</param>
+    /// <param name="wasStartInterrupted">Whether the stop was requested while the unit was still starting.</param>
     public string? Doubt(long since, bool wasStartInterrupted)
     {
         if (State != "failed" || !HasExternalWorkload || Number("InactiveEnterTimestampMonotonic") < since) return null;
@@ -93,7 +93,7 @@ internal sealed class UnitReport
         if (StopCommands.Count == 0) return null;
         if (Text("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
 
-        // systemd skips ExecStop when a start fails or the main process exits with an error. The program has then reported the end itself.
+        // systemd skips ExecStop when the start fails or the main process exits with an error. In that case the program itself has reported that it ended.
         var hasEndedItself = HasStarted ? HasMainExitedFirst && Number("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
         var (stop, cleanup) = hasEndedItself
             ? (_stop.Where(static command => command.HasRun), _cleanup.Where(static command => command.HasRun))

@@ -4,35 +4,33 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Forces the systemd units of one resource to end without losing their stop commands, and checks that they have ended.</summary>
+/// <summary>Force-stops the systemd units of one resource without skipping their stop commands, and verifies that they have stopped.</summary>
 /// <remarks>
-/// systemd skips <c>ExecStop=</c> when the main process is killed before the stop begins, and <c>systemctl kill</c> also hits a running
-/// <c>ExecStop=</c>. So such a unit is paused first, and killed once its stop has begun.
-/// One caller at a time, except for <see cref="Halt"/>.
+/// systemd skips <c>ExecStop=</c> if the main process is killed before the stop begins, and <c>systemctl kill</c> also kills a running <c>ExecStop=</c>. So a unit with stop commands is first paused with SIGSTOP, and killed once its stop has begun. Not thread-safe, except for <see cref="Halt"/>.
 /// </remarks>
-/// <param name="ask">Runs a command for its output; null if it failed or did not answer.</param>
+/// <param name="ask">Runs a command and returns its output, or null if it fails or times out.</param>
 internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> ask)
 {
     private const long NanosecondsPerMicrosecond = 1000;
 
     private static readonly TimeSpan KillAgain = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Orders <see cref="Halt"/> and the signal that resumes a stop command.</summary>
+    /// <summary>Serializes <see cref="Halt"/> with the SIGCONT that resumes a stop command.</summary>
     private readonly Lock _gate = new();
     private readonly HashSet<string> _interrupted = [];
-    private ImmutableDictionary<string, UnitReport?> _units = ImmutableDictionary<string, UnitReport?>.Empty;   // with the latest report
+    private ImmutableDictionary<string, UnitReport?> _units = ImmutableDictionary<string, UnitReport?>.Empty;   // The latest report for each unit.
     private long _since;
 
-    /// <summary>Whether a stop command was running at the latest report.</summary>
+    /// <summary>Whether any unit was running a stop command in its latest report.</summary>
     public bool IsStopCommandRunning => _units.Values.Any(static report => report is { StopProcess: not 0 });
 
-    /// <summary>The resource starts now: earlier failures of its units are not its own.</summary>
+    /// <summary>Records that the resource starts now, so that earlier failures of its units are ignored.</summary>
     public void Begin() => _since = LeasePage.Now / NanosecondsPerMicrosecond;
 
-    /// <summary>Adds a unit without asking systemd about it.</summary>
+    /// <summary>Tracks a unit without querying systemd.</summary>
     public void Add(string unit) => _units = _units.ContainsKey(unit) ? _units : _units.Add(unit, null);
 
-    /// <summary>Adds a unit and fetches its report; null if systemd did not answer.</summary>
+    /// <summary>Tracks a unit and fetches its current report. Returns null if systemd did not respond.</summary>
     public async Task<UnitReport?> LearnAsync(string unit, CancellationToken cancellationToken)
     {
         Add(unit);
@@ -42,7 +40,7 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
         return report;
     }
 
-    /// <summary>Notes which units are still starting. Called before an orderly stop, which cancels a start.</summary>
+    /// <summary>Records which units are still starting. Called before a graceful stop, which cancels a start in progress.</summary>
     public async Task PrepareAsync()
     {
         foreach (var unit in _units.Keys)
@@ -51,7 +49,7 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
         }
     }
 
-    /// <summary>Kills or pauses the processes of the units at once, without asking systemd.</summary>
+    /// <summary>Immediately kills or pauses the units' processes, without querying systemd.</summary>
     public void Halt()
     {
         lock (_gate)
@@ -64,12 +62,12 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
         }
     }
 
-    /// <summary>Kills what can be killed now and resumes running stop commands. Called repeatedly until the units are down.</summary>
+    /// <summary>Kills the processes that can safely be killed now, and resumes running stop commands. Called repeatedly until the units are down.</summary>
     public async Task ForceAsync()
     {
         foreach (var (unit, earlier) in _units)
         {
-            // Listed before the report is fetched: a stop command that begins in between is not in the list.
+            // List the processes before fetching the report, so that a stop command that starts in between is not in the list and is not killed.
             var group = GroupOf(earlier);
             List<ProcessEntry> processes = [.. (group?.Keys() ?? []).Select(static key => ProcessEntry.Of(key.Id)).OfType<ProcessEntry>()];
             if (await LearnAsync(unit, CancellationToken.None) is not { } report || (report.NeedsTermination && !report.IsDown)) continue;
@@ -78,12 +76,12 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
             Signal(report, processes, isSpared);
             if (report.IsDown) continue;
             if (!isSpared) await SignalAsync(unit, "all", "SIGKILL");
-            else if (report.IsStopping && report.MainProcess != 0) await SignalAsync(unit, "main", "SIGKILL");   // wherever it runs
+            else if (report.IsStopping && report.MainProcess != 0) await SignalAsync(unit, "main", "SIGKILL");   // The main process may be outside the unit's cgroup.
             else if (GroupOf(report) is null && report is { State: "active", HasJob: false }) await SignalAsync(unit, "all", "SIGSTOP");
         }
     }
 
-    /// <summary>Systemd calls a unit stopped or failed while something of it still runs that it could not kill, or was told to leave alone. False: nothing does.</summary>
+    /// <summary>Terminates processes left in units that systemd reports as stopped or failed, because it could not kill them or was configured not to. Returns false if there were none.</summary>
     public async Task<bool> EndRemainsAsync(Func<bool> isOver)
     {
         List<ControlGroup> groups = [.. _units.Values.Select(GroupOf).OfType<ControlGroup>().Where(static group => group.HasSomebody)];
@@ -97,27 +95,27 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
         return groups.Count > 0;
     }
 
-    /// <summary>Why the units do not count as stopped, as a sentence; null if they do.</summary>
+    /// <summary>Returns a message that explains why the units' stop is not confirmed, or null if it is.</summary>
     public async Task<string?> DoubtAsync()
     {
         foreach (var unit in _units.Keys)
         {
-            if (await LearnAsync(unit, CancellationToken.None) is not { } report) return $"systemd does not report how unit {unit} ended";
+            if (await LearnAsync(unit, CancellationToken.None) is not { } report) return $"systemd did not report how unit {unit} stopped";
             if (!report.IsDown) return $"unit {unit} is still {report.State}";
             if (report.Doubt(_since, _interrupted.Contains(unit)) is { } doubt)
             {
-                return $"the workload of unit {unit} may still run: {doubt}. End it by hand, then run: systemctl reset-failed {unit}";
+                return $"the workload of unit {unit} may still be running: {doubt}. Stop it manually, then run: systemctl reset-failed {unit}";
             }
         }
 
         return null;
     }
 
-    /// <summary>Only a service has a cgroup to itself. An empty path would name the root of all cgroups.</summary>
+    /// <summary>Returns a unit's cgroup if the unit is a service, since only services have their own. An empty path would mean the root cgroup.</summary>
     private static ControlGroup? GroupOf(UnitReport? report) =>
         report is not null && Path.GetExtension(report.Group) == ".service" ? ControlGroup.Named(report.Group) : null;
 
-    /// <summary>The command with its descendants. systemd starts each command in a session of its own.</summary>
+    /// <summary>Returns the PIDs of a command and its descendants. systemd starts each command in its own session.</summary>
     private static HashSet<int> FamilyOf(int leader, List<ProcessEntry> processes)
     {
         HashSet<int> family = [];
@@ -140,13 +138,13 @@ internal sealed class UnitStop(Func<IReadOnlyList<string>, CancellationToken, Ta
                 return;
             }
 
-            ProcessFamily.Signal(Keys(id => id == paused), Posix.SignalStop);   // first, or it would exit when its children are killed
+            ProcessFamily.Signal(Keys(id => id == paused), Posix.SignalStop);   // Pause the main process first, or it would exit when its children are killed.
             ProcessFamily.Signal(Keys(id => id != paused && !stopping.Contains(id)), Posix.SignalKill);
             ProcessFamily.Signal(Keys(stopping.Contains), Posix.SignalContinue);
         }
     }
 
-    /// <summary>A failure needs no handling: the unit has ended meanwhile, or the next round repeats the signal.</summary>
+    /// <summary>Sends a signal with <c>systemctl kill</c>. A failure can be ignored: either the unit has stopped, or the next round repeats the signal.</summary>
     private Task<string?> SignalAsync(string unit, string whom, string signal) =>
         ask([SystemdService.Program, "kill", $"--kill-who={whom}", $"--signal={signal}", "--", unit], CancellationToken.None);
 }

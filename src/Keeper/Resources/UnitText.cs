@@ -1,9 +1,9 @@
 namespace Membership.Keeper.Resources;
 
-/// <summary>What <c>systemctl show</c> says of several units: lines NAME=VALUE, an empty line between two units, in the order in which they were named.</summary>
+/// <summary>Parses <c>systemctl show</c> output for several units: NAME=VALUE lines, with a blank line between units, in the order requested.</summary>
 internal static class UnitText
 {
-    /// <param name="count">So many were asked for; with another number of answers nobody knows which belongs to whom.</param>
+    /// <param name="count">The number of units requested. If the output has a different number, they cannot be matched up, so all results are empty.</param>
     public static IReadOnlyList<IReadOnlyDictionary<string, string>> Read(string text, int count)
     {
         var units = text.Trim().Split("\n\n").Select(static block => (IReadOnlyDictionary<string, string>)block.Split('\n')

@@ -2,8 +2,8 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>A service with <c>monitor: false</c>: it counts as running from a successful start until its stop, and is never checked in between.</summary>
-/// <param name="isStartUnfinished">No keeper has seen its start succeed. Only matters when it is adopted.</param>
+/// <summary>Wraps a service configured with <c>monitor: false</c>. It counts as running from a successful start until its stop, with no health checks in between.</summary>
+/// <param name="isStartUnfinished">Whether no keeper has seen the start succeed. This matters only when the resource is adopted.</param>
 internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinished) : IResource
 {
     public TimeSpan? CheckInterval => null;
@@ -20,11 +20,11 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public Task StartAsync(CancellationToken cancellationToken) => service.StartAsync(cancellationToken);
 
-    /// <exception cref="ResourceException">The exit code of its start was lost with the earlier keeper, so it has to be stopped and started again.</exception>
+    /// <exception cref="ResourceException">The start command's exit code was lost with the previous keeper, so the service must be stopped and started again.</exception>
     public void Adopt(ProcessKey? trace)
     {
         service.Adopt(trace);
-        if (isStartUnfinished) throw new ResourceException("the keeper ended during its start, and with monitor: false the result is unknown");
+        if (isStartUnfinished) throw new ResourceException("the keeper exited while the service was starting, and with monitor: false the result is unknown");
     }
 
     public Task<HealthFinding> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthFinding.Works);

@@ -3,12 +3,12 @@ using System.Text.Json.Serialization;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>What the next keeper must know of a watchdog that the service manager has kept open for it.</summary>
-/// <param name="Device">Its path, as the daemon named it.</param>
-/// <param name="IsProof">It counts as proof that this machine was reset.</param>
+/// <summary>The persisted state of an armed watchdog, which the next keeper needs when systemd passes it the open device.</summary>
+/// <param name="Device">The device path, as the daemon sent it.</param>
+/// <param name="IsProof">Whether other nodes may rely on this watchdog for self-fencing, as proof that this host was reset.</param>
 internal sealed record ArmedWatchdog(string Device, bool IsProof)
 {
-    /// <summary>What an earlier keeper wrote; null: nothing that can be read, so that its watchdog is opened anew.</summary>
+    /// <summary>Reads the state that a previous keeper wrote. Returns null if it is missing or unreadable, in which case the watchdog is reopened.</summary>
     public static ArmedWatchdog? Read(string path)
     {
         try
@@ -21,8 +21,8 @@ internal sealed record ArmedWatchdog(string Device, bool IsProof)
         }
     }
 
-    /// <summary>Replaces the file as a whole.</summary>
-    /// <exception cref="IOException">The disk has no room for it.</exception>
+    /// <summary>Replaces the state file atomically.</summary>
+    /// <exception cref="IOException">The file cannot be written, for example because the disk is full.</exception>
     public void Write(string path)
     {
         var temporary = path + ".new";

@@ -6,9 +6,9 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Has systemd keep the watchdog open while no keeper is there (FDSTORE=1, sd_notify(3)): each close feeds it or, with some drivers, stops it.</summary>
-/// <param name="manager">Who started this program.</param>
-/// <param name="count">Asks systemd how many descriptors it keeps for this unit; null: it does not say.</param>
+/// <summary>Uses systemd's file descriptor store (FDSTORE=1, sd_notify(3)) to keep the watchdog open while no keeper runs. Closing the device would feed it or, with some drivers, stop it.</summary>
+/// <param name="manager">The service manager that started the keeper.</param>
+/// <param name="count">Queries how many descriptors systemd stores for this unit. Returns null if systemd does not respond.</param>
 internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>> count)
 {
     private const string Name = "watchdog";
@@ -17,7 +17,7 @@ internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>What systemd has kept since the keeper before this one; null: nothing.</summary>
+    /// <summary>Returns the watchdog descriptor that systemd stored for the previous keeper, or null if there is none.</summary>
     public static int? Take()
     {
         if (Environment.GetEnvironmentVariable("LISTEN_PID") != Environment.ProcessId.ToString(CultureInfo.InvariantCulture)) return null;
@@ -25,10 +25,10 @@ internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>
         return at < 0 ? null : FirstPassed + at;
     }
 
-    /// <summary>Whether it is kept from now on; null if systemd has not answered. It reports no refusal, so it is asked.</summary>
+    /// <summary>Stores the descriptor in systemd and returns whether that worked, or null if systemd has not responded. systemd reports no errors, so the result is queried.</summary>
     public Task<bool?> KeepAsync(int descriptor) => SendAsync($"FDSTORE=1\nFDNAME={Name}\nFDPOLL=0", [descriptor], 1);
 
-    /// <summary>True: it is not kept any more.</summary>
+    /// <summary>Removes the descriptor from systemd's store. Returns true if the removal was confirmed.</summary>
     public async Task<bool> ReleaseAsync() => await SendAsync($"FDSTOREREMOVE=1\nFDNAME={Name}", [], 0) is true;
 
     private async Task<bool?> SendAsync(string words, int[] descriptors, int kept)
@@ -41,12 +41,12 @@ internal sealed class DescriptorStore(ServiceManager manager, Func<Task<string?>
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            return null;   // its queue may be full
+            return null;   // systemd's notification queue may be full.
         }
 
         for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(AskAgain))
         {
-            // Only the answer to a late question is a refusal: an early one may describe the time before the message.
+            // Only a query made after the timeout proves a refusal. An earlier one may have run before systemd processed the message.
             var isLate = TimeProvider.System.GetElapsedTime(since) >= AnswerMax;
             var answer = await count();
             if (answer == kept.ToString(CultureInfo.InvariantCulture)) return true;

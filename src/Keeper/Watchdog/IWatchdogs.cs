@@ -1,52 +1,52 @@
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>The only way to a watchdog. Tests have watchdogs of their own: a real one would reset the machine on which they run.</summary>
+/// <summary>The keeper's only access to watchdog devices. Tests substitute fakes, because a real watchdog would reset the test host.</summary>
 internal interface IWatchdogs
 {
-    /// <summary>Opens one. It counts from this moment on.</summary>
-    /// <exception cref="ResourceException">It cannot be opened, or is none.</exception>
+    /// <summary>Opens a watchdog device, which starts its countdown.</summary>
+    /// <exception cref="ResourceException">The device cannot be opened or is not a watchdog.</exception>
     IWatchdog Open(string path);
 
-    /// <summary>Goes on with one that an earlier keeper has opened.</summary>
-    /// <exception cref="ResourceException">It is none.</exception>
+    /// <summary>Adopts a watchdog descriptor that a previous keeper opened.</summary>
+    /// <exception cref="ResourceException">The descriptor is not a watchdog.</exception>
     IWatchdog Adopt(int descriptor);
 }
 
-/// <summary>An open watchdog: it resets the machine when it was not fed for its time.</summary>
+/// <summary>An open watchdog device, which resets the host unless it is fed within its timeout.</summary>
 internal interface IWatchdog
 {
-    /// <summary>By which the service manager keeps it open.</summary>
+    /// <summary>The device's file descriptor, which is passed to systemd to keep it open.</summary>
     int Descriptor { get; }
 
-    /// <summary>What its driver says of itself.</summary>
+    /// <summary>The capabilities that the watchdog's driver reports.</summary>
     WatchdogTraits Traits { get; }
 
-    /// <summary>Its time as read back from the driver; null: that does not say it.</summary>
+    /// <summary>The timeout as read back from the driver, or null if the driver does not report it.</summary>
     TimeSpan? Time { get; }
 
-    /// <summary>How long before the timeout the driver takes a first action, such as a kernel panic; zero if it takes none.</summary>
+    /// <summary>How long before the timeout the driver takes a first action, such as a kernel panic. Zero if there is no pretimeout.</summary>
     TimeSpan Pretimeout { get; }
 
-    /// <summary>Asks the driver to take no action before the timeout. <see cref="Pretimeout"/> shows whether it has agreed.</summary>
+    /// <summary>Requests that the driver disable its pretimeout. <see cref="Pretimeout"/> shows whether it did.</summary>
     void DisablePretimeout();
 
-    /// <summary>Asks for another time. The driver may refuse it (false), or take the next one that it can.</summary>
+    /// <summary>Requests a new timeout. Returns false if the driver rejects it. The driver may also round it to a supported value.</summary>
     bool Ask(TimeSpan time);
 
-    /// <summary>Begins its time anew. False: the driver did not take it.</summary>
+    /// <summary>Restarts the countdown. Returns false if the driver rejected the write.</summary>
     bool Feed();
 
-    /// <summary>Stops it and closes it. As long as another process has it open it goes on, and stops with the last of them.</summary>
+    /// <summary>Stops and closes the watchdog. If another process also has it open, it keeps running until the last one closes it.</summary>
     void Disarm();
 }
 
-/// <summary>What a driver says of its watchdog.</summary>
-/// <param name="Identity">Its name, as <c>iTCO_wdt</c>.</param>
-/// <param name="IsAlarm">It calls somebody, and resets nothing.</param>
-/// <param name="OutlivesClose">It goes on when a program that has it open dies.</param>
-/// <param name="IsEndless">Once it counts nothing can stop it (<c>nowayout</c>).</param>
+/// <summary>The capabilities that a watchdog driver reports.</summary>
+/// <param name="Identity">The driver's name, such as <c>iTCO_wdt</c>.</param>
+/// <param name="IsAlarm">Whether the watchdog only raises an alarm instead of resetting the host.</param>
+/// <param name="OutlivesClose">Whether the watchdog keeps running when the process that has it open dies.</param>
+/// <param name="IsEndless">Whether the watchdog cannot be stopped once it has started (<c>nowayout</c>).</param>
 internal sealed record WatchdogTraits(string Identity, bool IsAlarm, bool OutlivesClose, bool IsEndless)
 {
-    /// <summary>The driver <c>softdog</c>: a timer of the kernel, which ends nothing when the kernel itself hangs.</summary>
+    /// <summary>Whether this is the <c>softdog</c> driver, a kernel timer that cannot reset the host if the kernel itself hangs.</summary>
     public bool IsSoftware => Identity == "Software Watchdog";
 }

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>One watchdog of the kernel (Documentation/watchdog/watchdog-api.rst). Nothing else in this program speaks to one.</summary>
+/// <summary>A Linux watchdog device (Documentation/watchdog/watchdog-api.rst). This is the only class that accesses one.</summary>
 internal sealed unsafe partial class KernelWatchdog : IWatchdog
 {
     private const nuint GetSupport = 0x80285700;
@@ -14,7 +14,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
 
     private const int IdentityBytes = 32;
 
-    /// <summary>Whoever closes a watchdog right after this byte wants it to stop. Any other byte feeds it.</summary>
+    /// <summary>The "magic close" byte: closing the device right after writing it stops the watchdog. Any other byte feeds it.</summary>
     private const byte Stop = (byte)'V';
     private const byte Food = 0;
 
@@ -42,8 +42,8 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         }
     }
 
-    /// <summary>Takes over what was opened.</summary>
-    /// <exception cref="ResourceException">It is no watchdog; it is closed.</exception>
+    /// <summary>Wraps an open watchdog descriptor and takes ownership of it.</summary>
+    /// <exception cref="ResourceException">The descriptor is not a watchdog. It has been closed.</exception>
     public static KernelWatchdog Of(int descriptor)
     {
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
@@ -51,7 +51,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         if (Control(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, Read(support, path));
         var errno = Posix.Errno;
         _ = Posix.Close(descriptor);
-        throw new ResourceException($"{path} is no watchdog: {Posix.Describe(errno)}");
+        throw new ResourceException($"{path} is not a watchdog device: {Posix.Describe(errno)}");
     }
 
     public bool Ask(TimeSpan time)
@@ -83,7 +83,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
 
     private bool Write(byte what) => Posix.Write(Descriptor, &what, 1) == 1;
 
-    /// <summary>As <c>struct watchdog_info</c>.</summary>
+    /// <summary>The layout of <c>struct watchdog_info</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Support
     {

@@ -1,24 +1,24 @@
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>The watchdogs of this machine, behind <c>/dev/watchdog*</c>.</summary>
+/// <summary>Opens this host's watchdog devices (<c>/dev/watchdog*</c>).</summary>
 internal sealed class KernelWatchdogs : IWatchdogs
 {
-    /// <summary>Where this variable is set no watchdog is opened, whatever the configuration says. Tests set it for themselves and for all that they start.</summary>
+    /// <summary>If this environment variable is set, no watchdog is opened, regardless of the configuration. Tests set it for themselves and every process they start.</summary>
     public const string Refusal = "MEMBERSHIP_NO_WATCHDOG";
 
     public IWatchdog Open(string path)
     {
-        if (Environment.GetEnvironmentVariable(Refusal) is not null) throw new ResourceException($"{path} is not opened: {Refusal} is set in the environment of the keeper");
+        if (Environment.GetEnvironmentVariable(Refusal) is not null) throw new ResourceException($"{path} was not opened because {Refusal} is set in the keeper's environment");
         var descriptor = Posix.Open(path, Posix.ReadWrite | Posix.CloseOnExec, 0);
-        return descriptor >= 0 ? KernelWatchdog.Of(descriptor) : throw new ResourceException($"{path} cannot be opened: {Why(Posix.Errno)}");
+        return descriptor >= 0 ? KernelWatchdog.Of(descriptor) : throw new ResourceException($"cannot open {path}: {Why(Posix.Errno)}");
     }
 
     public IWatchdog Adopt(int descriptor) => KernelWatchdog.Of(descriptor);
 
     private static string Why(int errno) => errno switch
     {
-        Posix.Ebusy => "another program has it. That is systemd itself where RuntimeWatchdogSec= is set in /etc/systemd/system.conf, or the package watchdog: end its use there, or name another device",
-        Posix.Enoent or Posix.Enodev or Posix.Enxio => "there is none. Load the driver of this machine's watchdog at boot (/etc/modules-load.d)",
+        Posix.Ebusy => "the device is in use by another program, such as systemd (RuntimeWatchdogSec= in /etc/systemd/system.conf) or the watchdog package. Disable it there, or configure another device",
+        Posix.Enoent or Posix.Enodev or Posix.Enxio => "device not found. Load this host's watchdog driver at boot (/etc/modules-load.d)",
         _ => Posix.Describe(errno),
     };
 }

@@ -2,42 +2,42 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Has a watchdog reset this machine when its lease is over and something is left that must never run twice, or when this keeper is frozen or dead.</summary>
-/// <param name="watchdogs">Opens them.</param>
-/// <param name="store">Keeps them open while no keeper is there.</param>
-/// <param name="pausedBy">Says what can pause this machine; null: nothing.</param>
-/// <param name="stateFile">For the next keeper.</param>
+/// <summary>Implements self-fencing: arms and feeds the watchdog. The watchdog resets the host if an exclusive resource remains after the lease has expired, or if the keeper freezes or dies.</summary>
+/// <param name="watchdogs">Opens watchdog devices.</param>
+/// <param name="store">Keeps the device open while no keeper is running.</param>
+/// <param name="pausedBy">Returns the hypervisor that could pause this host, or null if there is none.</param>
+/// <param name="stateFile">The path of the file that records the armed watchdog for the next keeper.</param>
 internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, Func<Task<string?>> pausedBy, string stateFile, KeeperLog log)
 {
-    /// <summary>Often enough that a keeper which is started anew has nearly all of the watchdog's time.</summary>
+    /// <summary>The feed interval. It is short, so that nearly the whole watchdog timeout is available for a keeper restart.</summary>
     private const int FeedMilliseconds = 1000;
 
-    private const string Unguarded = "no watchdog guards this machine";
+    private const string Unguarded = "no watchdog is armed on this node";
 
     private static readonly TimeSpan TryAgain = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whoever has it may speak to the device, and waits for nothing else.</summary>
+    /// <summary>Guards access to the device. Its holder must not wait for anything else.</summary>
     private readonly Lock _gate = new();
     private readonly Bell _armedNow = new();
     private IWatchdog? _armed;
 
-    private string? _device;   // of the armed one; of the task that follows orders, like the next one
-    private bool? _isKept = false;   // null: systemd was asked to keep it and has not answered
+    private string? _device;   // The armed device's path. This field and the next belong to the task that applies commands.
+    private bool? _isKept = false;   // Whether systemd stores the descriptor. Null while the request is unconfirmed.
     private long _proofMs;
-    private string _said = Unguarded;   // most machines have none, which is nothing to tell in each connection
-    private volatile bool _isLeaving;   // what is armed now nobody would feed
+    private string _said = Unguarded;   // Most hosts have no watchdog, which is not worth logging on every connection.
+    private volatile bool _isLeaving;   // Set at shutdown: a watchdog armed after that would never be fed.
     private Task _following = Task.CompletedTask;
-    private TaskCompletionSource _newer = new(TaskCreationOptions.RunContinuationsAsynchronously);   // ends the tries for the last order
+    private TaskCompletionSource _newer = new(TaskCreationOptions.RunContinuationsAsynchronously);   // Completing this ends the retries of the previous command.
     private Func<bool> _hasLease = static () => false;
     private Func<bool> _isClean = static () => false;
 
-    /// <summary>As <see cref="KeeperEvent.Holding.WatchdogMs"/>.</summary>
+    /// <summary>The watchdog timeout in milliseconds that other nodes may rely on, or 0 if there is none. Sent as <see cref="KeeperEvent.Holding.WatchdogMs"/>.</summary>
     public long ProofMs => Volatile.Read(ref _proofMs);
 
-    /// <summary>Goes on with what an earlier keeper has armed, and feeds from now on.</summary>
-    /// <param name="kept">Its descriptor; null: there is none.</param>
-    /// <param name="hasLease">This node may hold what it has.</param>
-    /// <param name="isClean">Nothing is left on this machine that must never run twice.</param>
+    /// <summary>Adopts the watchdog that a previous keeper armed, if any, and starts the feeding thread.</summary>
+    /// <param name="kept">The watchdog descriptor inherited from systemd, or null.</param>
+    /// <param name="hasLease">Returns whether this node's lease is valid.</param>
+    /// <param name="isClean">Returns whether no exclusive resource remains on this node.</param>
     public void Start(int? kept, Func<bool> hasLease, Func<bool> isClean)
     {
         (_hasLease, _isClean) = (hasLease, isClean);
@@ -45,20 +45,20 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         new Thread(Run) { IsBackground = true, Name = "watchdog" }.Start();
     }
 
-    /// <summary>Does what the daemon says; a later order replaces this one. One call at a time.</summary>
-    /// <param name="tell">Takes the answer, and another one whenever it changes.</param>
+    /// <summary>Applies the daemon's watchdog command in the background. A later command supersedes it. Calls must not overlap.</summary>
+    /// <param name="tell">Called with the resulting status, and again whenever the status changes.</param>
     public void Obey(KeeperCommand.Guard order, Action<KeeperEvent.Guarded> tell)
     {
         if (_isLeaving) return;
         _newer.TrySetResult();
         _newer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var (earlier, newer) = (_following, _newer.Task);
-        _following = Task.Run(() => FollowAsync(earlier, order, tell, newer));   // systemd and the driver take their time
+        _following = Task.Run(() => FollowAsync(earlier, order, tell, newer));   // Calls to systemd and the driver can be slow.
         _following.StopOnFailure("arming the watchdog");
     }
 
-    /// <summary>This keeper ends. With nothing left that must never run twice the watchdog is disarmed, unless the next keeper takes it over.</summary>
-    /// <param name="isForGood">There will be no next one.</param>
+    /// <summary>Prepares for the keeper's exit. The watchdog is disarmed if no exclusive resource remains and no next keeper will adopt it.</summary>
+    /// <param name="isForGood">True if the stop is permanent, so that no keeper will follow.</param>
     public async Task LeaveAsync(bool isForGood)
     {
         _isLeaving = true;
@@ -67,10 +67,10 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         if (_armed is not { } armed) return;
         if (_isClean() && (isForGood || _isKept is false))
         {
-            if (_isKept is not false) await store.ReleaseAsync();   // one that is still kept stops when systemd is done with this unit
+            if (_isKept is not false) await store.ReleaseAsync();   // If this fails, the watchdog stops when systemd has finished stopping the unit.
             Disarm();
         }
-        else if (isForGood) log.Say($"{_device} stays armed, because something is left here that must never run twice: this machine is reset in {armed.Time?.TotalSeconds} s");
+        else if (isForGood) log.Say($"{_device} stays armed because an exclusive resource may still be running: this host will be reset in {armed.Time?.TotalSeconds} s");
     }
 
     private void Adopt(int descriptor)
@@ -78,14 +78,14 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         try
         {
             var earlier = ArmedWatchdog.Read(stateFile);
-            (_armed, _device, _isKept) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the watchdog of the keeper before this one", true);
+            (_armed, _device, _isKept) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the previous keeper's watchdog", true);
             WatchdogTimeout.Repair(_armed);
             if (earlier is { IsProof: true }) Prove(_armed.Time);
-            log.Say($"goes on feeding {_device}");
+            log.Say($"continuing to feed {_device}");
         }
         catch (ResourceException e)
         {
-            log.Say($"the watchdog of the keeper before this one is not fed any more: {e.Message}");
+            log.Say($"cannot adopt the previous keeper's watchdog, so it is no longer fed: {e.Message}");
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
             if (Volatile.Read(ref _armed) is null) _armedNow.Wait();
             var wasFed = isFed;
             isFed = (_hasLease() || _isClean()) && Feed();
-            if (isFed != wasFed) log.Say(isFed ? "the watchdog is fed again" : $"the watchdog is not fed any more: something that must never run twice is left here after the lease, or its driver fails. It resets this machine in {_armed?.Time?.TotalSeconds} s");
+            if (isFed != wasFed) log.Say(isFed ? "the watchdog is being fed again" : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armed?.Time?.TotalSeconds} s");
             _armedNow.Wait(FeedMilliseconds);
         }
     }
@@ -126,7 +126,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         }
     }
 
-    /// <summary>One try. Final: nothing that happens on this machine changes the answer.</summary>
+    /// <summary>Makes one attempt to apply a watchdog command. The result is final if retrying on this host cannot change it.</summary>
     private async Task<(KeeperEvent.Guarded Answer, bool IsFinal)> FollowAsync(KeeperCommand.Guard order)
     {
         if (_armed is { } other && _device != order.Device && await WhyArmedAsync(other) is { } reason) return (new KeeperEvent.Guarded(0, reason), other.Traits.IsEndless);
@@ -139,8 +139,8 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
             {
                 if (_isKept is not false && !await store.ReleaseAsync())
                     throw new ResourceException($"{device} stays armed: systemd has not released it yet");
-                Disarm();   // it would reset the machine while a keeper is started anew
-                return (new KeeperEvent.Guarded(0, $"{device} ({armed.Traits.Identity}) is not used: it cannot wait for {WatchdogProof.TimeMin.TotalSeconds} s, as a keeper that is started anew may need"), true);
+                Disarm();   // With such a short timeout, the host would be reset during a keeper restart.
+                return (new KeeperEvent.Guarded(0, $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of {WatchdogProof.TimeMin.TotalSeconds} s, which a keeper restart may need"), true);
             }
 
             var (objection, isFinal) = await ObjectionAsync(armed, grace, order.IsTrusted);
@@ -154,16 +154,16 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         }
         catch (Exception e)
         {
-            // The daemon waits for an answer, and all that is held goes on.
-            return (new KeeperEvent.Guarded(0, $"no watchdog is proof for this machine, by a mistake in the keeper; please report it: {e}"), true);
+            // Report the exception instead of failing: the daemon is waiting for a response, and the resources keep running.
+            return (new KeeperEvent.Guarded(0, $"watchdog self-fencing is unavailable on this node because of an internal error in the keeper; please report it: {e}"), true);
         }
     }
 
-    /// <summary>Why the watchdog is no proof; null if it is one. Not final while a question about the host is unanswered.</summary>
+    /// <summary>Returns why other nodes cannot rely on the watchdog for self-fencing, or null if they can. The result is not final while a query about the host is unanswered.</summary>
     private async Task<(string? Objection, bool IsFinal)> ObjectionAsync(IWatchdog armed, TimeSpan? grace, bool isTrusted)
     {
         if (_isKept is not true) _isKept = await store.KeepAsync(armed.Descriptor);
-        if (_isKept is not { } isKept) return ("systemd has not confirmed yet that it keeps the device open, and is asked again", false);
+        if (_isKept is not { } isKept) return ("systemd has not yet confirmed that it keeps the device open; retrying", false);
         try
         {
             return (WatchdogProof.Objection(armed.Traits, grace, isKept, isKept && !isTrusted ? await pausedBy() : null, isTrusted), true);
@@ -174,11 +174,11 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         }
     }
 
-    /// <summary>Disarms the one that is not wanted any more; returns why that cannot be now.</summary>
+    /// <summary>Disarms a watchdog that is no longer configured. Returns why that is not possible now, or null on success.</summary>
     private async Task<string?> WhyArmedAsync(IWatchdog armed)
     {
-        if (armed.Traits.IsEndless) return $"{_device} is fed until this machine is started anew: its driver never stops it (nowayout)";
-        if (!_isClean()) return $"{_device} stays armed until nothing is left here that must never run twice";
+        if (armed.Traits.IsEndless) return $"{_device} is fed until this host reboots, because its driver cannot stop it (nowayout)";
+        if (!_isClean()) return $"{_device} stays armed until all exclusive resources on this node have stopped";
         if (_isKept is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd has not released it yet";
         Disarm();
         return null;
@@ -217,7 +217,7 @@ internal sealed class MachineGuard(IWatchdogs watchdogs, DescriptorStore store, 
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Say($"the next keeper has to open {device} anew: {e.Message}");
+            log.Say($"cannot save the watchdog state, so the next keeper must reopen {device}: {e.Message}");
         }
     }
 

@@ -4,25 +4,25 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>What systemd and its programs know of this machine, asked one after the other.</summary>
-/// <param name="pipe">Path of a pipe for the answers.</param>
+/// <summary>Queries systemd and its tools about this host. Queries must not overlap.</summary>
+/// <param name="pipe">The path of the named pipe that receives the query output.</param>
 internal sealed class MachineQuestions(string pipe, Children children)
 {
-    /// <summary>How many descriptors systemd keeps for the unit of this keeper; null: it does not say, or there is no unit.</summary>
+    /// <summary>Returns how many descriptors systemd stores for the keeper's unit, or null if systemd does not respond or there is no unit.</summary>
     public Task<string?> KeptDescriptorsAsync() => UnitJobs.PropertyAsync("NFileDescriptorStore", AskAsync);
 
-    /// <summary>What can pause this machine, as <c>kvm</c>; null: it is no virtual one.</summary>
-    /// <exception cref="ResourceException">There was no answer; ask again.</exception>
+    /// <summary>Returns the hypervisor that could pause this host, such as <c>kvm</c>, or null if the host is not a virtual machine.</summary>
+    /// <exception cref="ResourceException">The query got no response and should be retried.</exception>
     public async Task<string?> PausedByAsync()
     {
-        // It fails where it finds nothing, and says so.
+        // Ignore the exit code: without a hypervisor, the tool prints "none" and exits with an error.
         var said = await AskAsync(["/bin/sh", "-c", "systemd-detect-virt --vm 2>/dev/null || :"]);
         return said?.Trim() switch
         {
-            null => throw new ResourceException("systemd-detect-virt has not answered yet, and is asked again"),
+            null => throw new ResourceException("systemd-detect-virt has not responded yet; retrying"),
             "none" => null,
             { Length: > 0 } hypervisor => hypervisor,
-            _ => "systemd-detect-virt does not say whether it is a virtual one",
+            _ => "systemd-detect-virt did not report whether this is a virtual machine",
         };
     }
 

@@ -2,33 +2,33 @@ using System.Globalization;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Whether the others may take this machine for reset when the time of its watchdog is over.</summary>
+/// <summary>Decides whether a watchdog is reliable for self-fencing, so that other nodes may assume this host was reset once its timeout has passed.</summary>
 internal static class WatchdogProof
 {
-    /// <summary>A keeper that is started anew is back in less.</summary>
+    /// <summary>The minimum watchdog timeout. A keeper restart takes less than this.</summary>
     public static readonly TimeSpan TimeMin = TimeSpan.FromSeconds(10);
 
-    /// <summary>What speaks against it, for the operator; null: nothing.</summary>
-    /// <param name="time">From a feed to its first action, as its driver reports; null: it does not.</param>
-    /// <param name="isKept">The service manager keeps it open while no keeper is there.</param>
-    /// <param name="pausedBy">What can pause this machine and its watchdog together; null: nothing.</param>
-    /// <param name="isTrusted">The configuration says that it counts all the same, where it is of the kernel alone or the machine can be paused.</param>
+    /// <summary>Returns a message that explains why the watchdog is not reliable for self-fencing, or null if it is.</summary>
+    /// <param name="time">The time from a feed to the watchdog's first action, or null if the driver does not report it.</param>
+    /// <param name="isKept">Whether systemd keeps the device open while no keeper is running.</param>
+    /// <param name="pausedBy">The hypervisor that could pause the host together with its watchdog, or null.</param>
+    /// <param name="isTrusted">Whether the configuration accepts the watchdog even if it is a software timer or the host can be paused.</param>
     public static string? Objection(WatchdogTraits traits, TimeSpan? time, bool isKept, string? pausedBy, bool isTrusted)
     {
-        if (traits.IsAlarm) return "it raises an alarm and resets nothing";
-        if (time is not { } known || known < TimeMin) return $"its time is below {TimeMin.TotalSeconds} s or unknown";
+        if (traits.IsAlarm) return "it only raises an alarm and does not reset the host";
+        if (time is not { } known || known < TimeMin) return $"its timeout is below {TimeMin.TotalSeconds} s or unknown";
         if (!traits.OutlivesClose) return "its driver stops it when the keeper dies";
-        if (!isKept) return "nobody keeps it open while the keeper is started anew. That is done by systemd, with FileDescriptorStoreMax= in membership-keeper.service";
+        if (!isKept) return "nothing keeps the device open during a keeper restart. That requires systemd, with FileDescriptorStoreMax= set in membership-keeper.service";
         if (isTrusted) return null;
-        if (traits.IsSoftware) return "it is a timer of the kernel (softdog), and ends nothing when the kernel hangs. Write trusted: true beside its device where it shall count";
-        return pausedBy is null ? null : $"this machine can be paused, and its watchdog with it ({pausedBy}). Write trusted: true beside its device where nobody pauses it";
+        if (traits.IsSoftware) return "it is a software timer (softdog), which cannot reset the host if the kernel hangs. To accept that risk, set trusted: true next to the watchdog's device";
+        return pausedBy is null ? null : $"this host can be paused together with its watchdog ({pausedBy}). If it is never paused, set trusted: true next to the watchdog's device";
     }
 
-    /// <summary>As <c>/dev/watchdog (iTCO_wdt) resets this machine 10 s after it was last fed</c>, and what speaks against it.</summary>
+    /// <summary>Describes an armed watchdog, as in <c>/dev/watchdog (iTCO_wdt) resets this host 10 s after it was last fed</c>, and adds any reason why it is not reliable.</summary>
     public static string Describe(string device, WatchdogTraits traits, TimeSpan? time, string? objection)
     {
-        var armed = string.Create(CultureInfo.InvariantCulture, $"{device} ({traits.Identity}) resets this machine {time?.TotalSeconds} s after it was last fed");
-        var endless = traits.IsEndless ? "; nothing stops it (nowayout), so that a keeper which is stopped for good has the machine reset" : "";
-        return objection is null ? armed + endless : $"{armed}{endless}; it is no proof for the other nodes: {objection}";
+        var armed = string.Create(CultureInfo.InvariantCulture, $"{device} ({traits.Identity}) resets this host {time?.TotalSeconds} s after it was last fed");
+        var endless = traits.IsEndless ? "; it cannot be stopped (nowayout), so stopping the keeper permanently resets the host" : "";
+        return objection is null ? armed + endless : $"{armed}{endless}; other nodes cannot rely on it for self-fencing: {objection}";
     }
 }

@@ -1,16 +1,16 @@
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Sets the timeout of a watchdog so that nothing happens for at least <see cref="WatchdogProof.TimeMin"/> after a feed.</summary>
-/// <remarks>A pretimeout acts that long before the timeout. With hpwdt it is 9 s by default, and it panics the kernel.</remarks>
+/// <summary>Configures a watchdog's timeout so that it takes no action for at least <see cref="WatchdogProof.TimeMin"/> after a feed.</summary>
+/// <remarks>A pretimeout triggers an action that long before the timeout. With hpwdt it defaults to 9 s and panics the kernel.</remarks>
 internal static class WatchdogTimeout
 {
-    /// <summary>What drivers are asked for, until one of these is taken. Some know only certain times.</summary>
+    /// <summary>The timeouts in seconds to try in order until the driver accepts one. Some drivers support only certain values.</summary>
     private static readonly int[] Seconds = [10, 11, 12, 15, 16, 20, 30, 32, 60, 64, 120, 128, 180, 240, 255];
 
-    /// <summary>The time from a feed to the watchdog's first action; null if the driver does not report its timeout.</summary>
+    /// <summary>Returns the time from a feed to the watchdog's first action, or null if the driver does not report its timeout.</summary>
     public static TimeSpan? Grace(IWatchdog watchdog) => watchdog.Time - watchdog.Pretimeout;
 
-    /// <summary>Disables the pretimeout where the driver allows it, then asks for the shortest timeout with enough grace.</summary>
+    /// <summary>Disables the pretimeout if the driver allows it, then sets the shortest timeout that leaves enough time before the first action.</summary>
     public static void Set(IWatchdog watchdog)
     {
         if (watchdog.Pretimeout > TimeSpan.Zero) watchdog.DisablePretimeout();
@@ -21,7 +21,7 @@ internal static class WatchdogTimeout
         }
     }
 
-    /// <summary>For a watchdog that an earlier keeper armed, perhaps with a pretimeout. Keeps the announced timeout if possible.</summary>
+    /// <summary>Disables the pretimeout of a watchdog that a previous keeper armed. Keeps the timeout that other nodes already know, if possible.</summary>
     public static void Repair(IWatchdog watchdog)
     {
         if (watchdog.Pretimeout == TimeSpan.Zero) return;
