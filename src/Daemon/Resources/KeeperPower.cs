@@ -31,7 +31,7 @@ internal sealed class KeeperPower(TimeProvider time)
     private readonly ConcurrentDictionary<string, PowerReport> _last = [];   // the latest result, by node name
     private readonly ConcurrentDictionary<string, long> _known = [];          // by node name: when its devices last reported a power state
     private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _send;
-    private volatile string _whyNot = "the keeper of this machine is not there";
+    private volatile string _whyNot = "the local keeper is not connected";
     private ulong _number;
 
     /// <summary>Tracks fence devices that cut the power after the fencing attempt had ended.</summary>
@@ -41,14 +41,14 @@ internal sealed class KeeperPower(TimeProvider time)
     /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.</param>
     public void Begin(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
-        if (send is null) _whyNot = "the keeper of this machine is older than its daemon, and speaks to no devices. Restart membership-keeper";
+        if (send is null) _whyNot = "the local keeper is older than the daemon and does not support fence devices. Restart membership-keeper";
         Volatile.Write(ref _send, send);
     }
 
     /// <summary>Called when the connection to the keeper is lost. Pending requests complete without a result.</summary>
     public void End()
     {
-        _whyNot = "the keeper of this machine is not there";
+        _whyNot = "the local keeper is not connected";
         Volatile.Write(ref _send, null);
         foreach (var asked in _asked.Values) asked.TrySetResult(null);
     }
@@ -103,11 +103,11 @@ internal sealed class KeeperPower(TimeProvider time)
             var sent = send(order with { Number = number }, cancellationToken).AsTask();
             if (!await sent.WaitAsync(Patience, time, cancellationToken)) return Nobody(_whyNot);
             var left = TimeSpan.FromMicroseconds(Math.Max(0, order.Until - LeasePage.Now) / 1000);
-            return await answer.Task.WaitAsync(left + Patience, time, cancellationToken) is { } report ? Remember(order, began, report) : Nobody("the keeper of this machine was lost before it answered");
+            return await answer.Task.WaitAsync(left + Patience, time, cancellationToken) is { } report ? Remember(order, began, report) : Nobody("the connection to the local keeper was lost before it responded");
         }
         catch (TimeoutException)
         {
-            return Nobody("the keeper of this machine did not answer in time");
+            return Nobody("the request to the local keeper timed out");
         }
         finally
         {

@@ -48,7 +48,7 @@ internal sealed class PowerErrands
         var (order, until, breaks) = errand;
         var report = current.Value.Find(order.Node) is { } machine
             ? await power.AskAsync(KeeperPower.Order(machine, ActionOf(order.Deed), until, breaks) with { Hurries = order.IsUrgent }, cancellationToken)
-            : new PowerReport(PowerState.Unknown, "this node's configuration does not have that machine any more", null);
+            : new PowerReport(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
         await host.ActAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
     }
 

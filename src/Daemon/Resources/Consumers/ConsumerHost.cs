@@ -108,7 +108,7 @@ internal sealed class ConsumerHost : IConsumerEffects
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return $"what programs hold cannot be written to {_file}: {failure.Message}";
+            return $"cannot write the record of client-held resources to {_file}: {failure.Message}";
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class ConsumerTable
     private const int ReasonLengthMax = 400;
 
     private const long NanosecondsPerMillisecond = 1_000_000;
-    private const string AsAsked = "stopped as asked";
+    private const string AsAsked = "stopped on request";
 
     private readonly IConsumerEffects _effects;
     private readonly List<ConsumerProgram> _programs = [];   // the first client that offers a resource is asked to run it
@@ -64,7 +64,7 @@ internal sealed class ConsumerTable
     public void Stop(KeeperCommand.Stop stop, ConsumerTime time)
     {
         if (_holds.Find(hold => hold.Number == stop.Hold) is { } held) Stop(held, AsAsked, time, stop.StopTimeoutMs);
-        else _effects.Tell(new KeeperEvent.Stopped(stop.Name, stop.Hold, "nothing of it runs here", Failed: false, LeaseEnded: false));
+        else _effects.Tell(new KeeperEvent.Stopped(stop.Name, stop.Hold, "not running on this node", Failed: false, LeaseEnded: false));
     }
 
     /// <summary>Handles a client's offer to serve a resource. The client may still be running an instance from an earlier call.</summary>
@@ -118,7 +118,7 @@ internal sealed class ConsumerTable
         if (ended.Failed && !ended.Withdraws) _programs.Add(program);   // move the client to the back, so that another client is tried first
         if (Find(program, ended.Hold) is not { } hold) return;
         if (hold.Phase == Phase.Stopping) End(hold, hold.StopReason, hasFailed: false, leaseEnded: false, time);
-        else End(hold, ended.Reason.Length > 0 ? Printable.Text(ended.Reason.ReplaceLineEndings(" "), ReasonLengthMax) : "its program ended it", ended.Failed || ended.OutOfTime, ended.OutOfTime, time);
+        else End(hold, ended.Reason.Length > 0 ? Printable.Text(ended.Reason.ReplaceLineEndings(" "), ReasonLengthMax) : "its client stopped it", ended.Failed || ended.OutOfTime, ended.OutOfTime, time);
     }
 
     /// <summary>Removes a client whose call has ended. The client may keep running its resource until the granted time expires.</summary>
@@ -139,8 +139,8 @@ internal sealed class ConsumerTable
                 if (_programs.Remove(program)) _programs.Add(program);   // move the client to the back, so that another client is tried first
             }
 
-            if (hold.Phase == Phase.Stopping) End(hold, $"{hold.StopReason}; its program did not say so, and its time has run out", hasFailed: false, leaseEnded: false, time);
-            else End(hold, "its program is gone, or was silent for too long", hasFailed: true, time.IsOver, time);
+            if (hold.Phase == Phase.Stopping) End(hold, $"{hold.StopReason}; its client did not confirm the stop, and its granted time has expired", hasFailed: false, leaseEnded: false, time);
+            else End(hold, "its client disconnected or timed out", hasFailed: true, time.IsOver, time);
         }
     }
 
@@ -156,13 +156,13 @@ internal sealed class ConsumerTable
     {
         if (time.IsOver)
         {
-            End(hold, "was not started: this node's lease is over", hasFailed: true, leaseEnded: true, time);
+            End(hold, "was not started: this node's lease has expired", hasFailed: true, leaseEnded: true, time);
             return;
         }
 
         if (_programs.Find(program => program.Name == hold.Name) is not { } first)
         {
-            End(hold, $"no program on this node serves {hold.Name}", hasFailed: true, leaseEnded: false, time);
+            End(hold, $"no client on this node serves {hold.Name}", hasFailed: true, leaseEnded: false, time);
             return;
         }
 
