@@ -1,4 +1,4 @@
-"""The Python version of Program.cs, without an SDK. Calls ResourceService.Serve (proto/membership/v1/resources.proto) through grpcio.
+"""The same as Program.cs without an SDK: ResourceService.Serve of proto/membership/v1/resources.proto by grpcio.
 
     protoc -I proto --python_out=DIR membership/v1/resources.proto membership/v1/access.proto
     PYTHONPATH=DIR MBR_SOCKET=unix:///run/membership/api.sock python3 report.py
@@ -13,11 +13,11 @@ import grpc
 from membership.v1.resources_pb2 import ServeAsk, ServeEnded, ServeOffer, ServeRequest, ServeResponse, ServeStarted
 
 NAME = "report"
-RENEW_INTERVAL = 0.05  # seconds; an eighth of run_ms or less
+ASK_EVERY = 0.05  # seconds; an eighth of run_ms or less
 
 
 class Run:
-    """One run of the resource. Works on its own thread until it is stopped or its lease expires."""
+    """One start: works in a thread of its own until it is stopped, or its time runs out."""
 
     def __init__(self, hold):
         self.hold, self.until, self.reason = hold, 0, ""
@@ -25,27 +25,27 @@ class Run:
         self.thread = threading.Thread(target=self.work)
 
     def extend(self, granted):
-        self.until = granted.sent + granted.run_ms * 1_000_000  # The lease counts from when the request was sent.
+        self.until = granted.sent + granted.run_ms * 1_000_000  # from when the question was sent
         if self.thread.ident is None:
             self.thread.start()
 
     def work(self):
-        with one_at_a_time:  # An earlier run may still be in its last step.
-            outbox.put(ServeRequest(started=ServeStarted(hold=self.hold)))
+        with one_at_a_time:  # an earlier start may be in its last step
+            words.put(ServeRequest(started=ServeStarted(hold=self.hold)))
             try:
                 while not self.is_stopped.is_set() and time.monotonic_ns() < self.until:
-                    print("report", self.hold, "works", time.monotonic_ns(), flush=True)  # Each step must take less than end_ms - run_ms.
+                    print("report", self.hold, "works", time.monotonic_ns(), flush=True)  # each step takes less than end_ms - run_ms
                     self.is_stopped.wait(0.05)
             except Exception as failure:
                 self.reason = str(failure)
-        outbox.put(ServeRequest(ended=self.end()))
+        words.put(ServeRequest(ended=self.end()))
 
     def end(self):
         is_late = not self.is_stopped.is_set() and not self.reason
         return ServeEnded(hold=self.hold, failed=bool(self.reason), reason=self.reason, out_of_time=is_late, withdraws=is_closing.is_set())
 
 
-outbox = queue.Queue()  # Requests to send to the daemon.
+words = queue.Queue()  # for the daemon
 one_at_a_time = threading.Lock()
 is_closing = threading.Event()
 run = None
@@ -58,12 +58,12 @@ def close(*_):
 
 
 def requests():
-    """Yields the requests of one call, and renews the lease while the resource runs. Ends when the process shuts down."""
+    """What is said in one call; asks for time while something runs. Ends when the program does."""
     still = run.hold if run and run.thread.is_alive() else 0
     yield ServeRequest(offer=ServeOffer(name=NAME, hold=still))
-    while not is_closing.is_set() or (run and run.thread.is_alive()) or not outbox.empty():
+    while not is_closing.is_set() or (run and run.thread.is_alive()) or not words.empty():
         try:
-            yield outbox.get(timeout=RENEW_INTERVAL)
+            yield words.get(timeout=ASK_EVERY)
         except queue.Empty:
             if run and not run.is_stopped.is_set():
                 yield ServeRequest(ask=ServeAsk(hold=run.hold, sent=time.monotonic_ns()))
@@ -75,12 +75,12 @@ with grpc.insecure_channel(os.environ.get("MBR_SOCKET", "unix:///run/membership/
     serve = channel.stream_stream("/membership.v1.ResourceService/Serve", ServeRequest.SerializeToString, ServeResponse.FromString)
     while not is_closing.is_set():
         try:
-            for response in serve(requests()):
-                if response.HasField("start"):
-                    run = Run(response.start.hold)
-                elif response.HasField("time") and run and response.time.hold == run.hold:
-                    run.extend(response.time)
-                elif response.HasField("stop") and run and response.stop.hold == run.hold:
+            for told in serve(requests()):
+                if told.HasField("start"):
+                    run = Run(told.start.hold)
+                elif told.HasField("time") and run and told.time.hold == run.hold:
+                    run.extend(told.time)
+                elif told.HasField("stop") and run and told.stop.hold == run.hold:
                     run.is_stopped.set()
         except grpc.RpcError as lost:
             print("not connected:", lost.details(), flush=True)
