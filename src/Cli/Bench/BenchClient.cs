@@ -1,42 +1,42 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>Sends stamped messages through one daemon and measures what it delivers, with a bound on those whose delivery was not read yet.</summary>
-/// <remarks>A receipt alone would let the sender outrun its own reader, which the daemon then cuts off; waiting for the own delivery keeps both in step.</remarks>
-/// <param name="options">What it does.</param>
-/// <param name="tally">Measures what is read.</param>
+/// <summary>Sends timestamped messages through one daemon and measures their delivery. Limits the number of messages that it has sent but not yet read back.</summary>
+/// <remarks>If the sender waited only for receipts, it could outrun its own reader, and the daemon would disconnect that reader as too slow. Waiting for self-delivery keeps both in step.</remarks>
+/// <param name="options">The benchmark settings.</param>
+/// <param name="tally">Records statistics for the received messages.</param>
 internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IAsyncDisposable
 {
     private readonly byte[] _payload = new byte[options.Size];
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes once it may begin: with the first view, or when the group has as many members as were asked for.</summary>
+    /// <summary>Completes when the benchmark can start: after the first view arrives, or when the group has the requested number of members.</summary>
     public Task Ready => _ready.Task;
 
-    /// <summary>What was read.</summary>
+    /// <summary>Statistics for the messages that this client has received.</summary>
     public BenchTally Tally => tally;
 
-    /// <summary>Messages sent so far.</summary>
+    /// <summary>The number of messages sent so far.</summary>
     public uint Sent => Window.Sent;
 
-    /// <summary>Members of the group after the last change; 0 on the raw ring.</summary>
+    /// <summary>The number of group members after the latest membership change. Always 0 on the raw ring.</summary>
     public int Members { get; protected set; }
 
-    /// <summary>Regular views after the first.</summary>
+    /// <summary>The number of regular views received after the first one.</summary>
     public int ViewChanges { get; protected set; }
 
-    /// <summary>Times the daemon cut this reader off because it was too slow; what it missed is not measured.</summary>
+    /// <summary>How many times the daemon disconnected this reader for being too slow. Missed messages are not measured.</summary>
     public int Cuts { get; protected set; }
 
-    /// <summary>Messages that the daemon said would never be delivered.</summary>
+    /// <summary>The number of messages that the daemon reported as undeliverable.</summary>
     public long Failed { get; private set; }
 
-    /// <summary>The first reason among them.</summary>
+    /// <summary>The failure reason of the first undeliverable message, or null if none failed.</summary>
     public string? FirstFailure { get; private set; }
 
-    /// <summary>When it may send.</summary>
+    /// <summary>The flow control window that decides when this client may send.</summary>
     protected SendWindow Window { get; } = new(options);
 
-    /// <summary>Listens until cancelled.</summary>
+    /// <summary>Receives messages until cancelled. A failure also faults <see cref="Ready"/>.</summary>
     public async Task ListenAsync(CancellationToken cancellationToken)
     {
         try
@@ -45,7 +45,7 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // the benchmark is over
+            // The benchmark has finished.
         }
         catch (Exception failure)
         {
@@ -54,10 +54,10 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
         }
     }
 
-    /// <summary>Prepares sending.</summary>
+    /// <summary>Prepares the client for sending.</summary>
     public virtual Task OpenAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Sends until <paramref name="stop"/> fires.</summary>
+    /// <summary>Sends messages until <paramref name="stop"/> is cancelled.</summary>
     public async Task LoadAsync(CancellationToken stop, CancellationToken cancellationToken)
     {
         Window.Begin();
@@ -71,11 +71,11 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // the measured time is over
+            // The measurement period has ended.
         }
     }
 
-    /// <summary>Sends one message now, on an idle ring, and waits for its delivery.</summary>
+    /// <summary>Sends one message immediately on an idle ring and waits for its delivery.</summary>
     public async Task SendOneAsync(CancellationToken cancellationToken)
     {
         await Window.RoomAsync(cancellationToken);
@@ -83,7 +83,7 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
         await Window.AllSettledAsync(cancellationToken);
     }
 
-    /// <summary>Waits until it is known of every message sent what became of it.</summary>
+    /// <summary>Waits until every sent message has either been delivered or failed.</summary>
     public abstract Task CompleteAsync(CancellationToken cancellationToken);
 
     public virtual ValueTask DisposeAsync()
@@ -92,16 +92,16 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Reads until cancelled.</summary>
+    /// <summary>Reads messages from the daemon until cancelled.</summary>
     protected abstract Task ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Hands one message over; what became of it may come later.</summary>
+    /// <summary>Submits one message to the daemon without waiting for its receipt.</summary>
     protected abstract ValueTask PostAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
-    /// <summary>The benchmark may begin.</summary>
+    /// <summary>Signals that the benchmark can start.</summary>
     protected void BecomeReady() => _ready.TrySetResult();
 
-    /// <summary>A message will not be delivered: those with numbers below <paramref name="upTo"/> are no longer waited for.</summary>
+    /// <summary>Records an undeliverable message and stops waiting for all messages numbered below <paramref name="upTo"/>.</summary>
     protected void Fail(string why, uint upTo)
     {
         Failed++;

@@ -3,13 +3,13 @@ using Membership.Cli.Ring;
 
 namespace Membership.Cli.Bench;
 
-/// <summary><c>mbr bench</c>: what the ring or a process group delivers, how fast, and at what cost; checks the order on the way.</summary>
+/// <summary><c>mbr bench</c>: measures throughput, latency and CPU cost of the ring or a process group, and verifies the message order.</summary>
 internal static class BenchCommand
 {
-    /// <summary>Most messages of one sender that are not delivered to itself yet.</summary>
+    /// <summary>The maximum number of messages that a sender may have sent but not yet received back.</summary>
     public const int OutstandingMax = 65_536;
 
-    /// <summary>With a rate the sender is held back only when it is this far ahead of its own deliveries.</summary>
+    /// <summary>The default limit on outstanding messages with <c>--rate</c>. It is high so that flow control rarely slows the sender below that rate.</summary>
     public const int OutstandingWithRate = OutstandingMax;
 
     private const int OutstandingDefault = 64;
@@ -22,11 +22,11 @@ internal static class BenchCommand
     /// <summary>Builds <c>bench ring</c>.</summary>
     public static Command Ring(CliHost host)
     {
-        var command = new Command("ring", "Send stamped messages on the raw ring, measure throughput, latency and cost, and check the order.");
-        var load = new Load("Messages of a sender not yet delivered to itself", "Messages a second of each sender");
-        var senders = new Option<string?>("--senders") { Description = "Drive several daemons of this machine.", HelpName = "A.sock,B.sock,..." };
-        var receiveOnly = new Option<bool>("--receive-only") { Description = "Send nothing; measure what others on this machine send." };
-        var idleFirst = new Option<bool>("--idle-first") { Description = "First measure messages that find the ring idle." };
+        var command = new Command("ring", "Benchmark the raw ring: send timestamped messages, measure throughput, latency and CPU cost, and verify the message order.");
+        var load = new Load("Maximum messages per sender that are sent but not yet received back", "Messages per second for each sender");
+        var senders = new Option<string?>("--senders") { Description = "Send through several daemons on this host.", HelpName = "A.sock,B.sock,..." };
+        var receiveOnly = new Option<bool>("--receive-only") { Description = "Do not send; measure the messages that other senders on this host send." };
+        var idleFirst = new Option<bool>("--idle-first") { Description = "Before the load test, measure message latency on an idle ring." };
         foreach (var option in (ReadOnlySpan<Option>)[.. load.Options, senders, receiveOnly, idleFirst])
             command.Options.Add(option);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
@@ -41,13 +41,13 @@ internal static class BenchCommand
     /// <summary>Builds <c>bench cpg</c>.</summary>
     public static Command Cpg(CliHost host)
     {
-        var command = new Command("cpg", "Join a process group at the local daemon, send stamped messages, measure throughput, latency and cost, and check the order.");
+        var command = new Command("cpg", "Benchmark a process group: join it through the local daemon, send timestamped messages, measure throughput, latency and CPU cost, and verify the message order.");
         var group = Option("--group", "The group to join.", "NAME", "bench");
-        var members = new Option<int>("--members") { Description = "Begin once the group has so many members, for runs on several nodes.", HelpName = "N", DefaultValueFactory = static _ => 1 };
-        var load = new Load("Messages not yet delivered to this member itself", "Messages a second");
-        var stalled = new Option<int>("--stalled") { Description = "Let so many further members join here that never read, to see what they cost the others.", HelpName = "N" };
-        var receiveOnly = new Option<bool>("--receive-only") { Description = "Send nothing; measure what the other members send." };
-        var copies = new Option<bool>("--copies") { Description = "Read each message as an object of its own (default: where it lies, as corosync's library gives it)." };
+        var members = new Option<int>("--members") { Description = "Wait until the group has this many members before starting. Use it for runs on several nodes.", HelpName = "N", DefaultValueFactory = static _ => 1 };
+        var load = new Load("Maximum messages that are sent but not yet received back", "Messages per second");
+        var stalled = new Option<int>("--stalled") { Description = "Add this many local members that never read, to measure their effect on the other members.", HelpName = "N" };
+        var receiveOnly = new Option<bool>("--receive-only") { Description = "Do not send; measure the messages that the other members send." };
+        var copies = new Option<bool>("--copies") { Description = "Copy each received message into its own object (default: read it in place, as corosync's library does)." };
         foreach (var option in (ReadOnlySpan<Option>)[group, members, .. load.Options, stalled, receiveOnly, copies])
             command.Options.Add(option);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
@@ -87,14 +87,14 @@ internal static class BenchCommand
     private static Option<string> Option(string name, string description, string help, string fallback) =>
         new(name) { Description = description, HelpName = help, DefaultValueFactory = _ => fallback };
 
-    // What both benchmarks are asked about the messages they send.
+    // The load options shared by the ring benchmark and the group benchmark.
     private sealed class Load(string outstandingOf, string rateOf)
     {
-        private readonly Option<string> _size = Option("--size", "Payload of each message.", "SIZE", "64");
+        private readonly Option<string> _size = Option("--size", "Payload size of each message.", "SIZE", "64");
         private readonly Option<string> _seconds = Option("--seconds", "How long to measure.", "DURATION", "10s");
-        private readonly Option<string> _warmUp = Option("--warmup", "How long to send before that.", "DURATION", "1s");
-        private readonly Option<int?> _outstanding = new("--outstanding") { Description = $"{outstandingOf}; 1 is a closed loop (default {OutstandingDefault}).", HelpName = "N" };
-        private readonly Option<double> _rate = new("--rate") { Description = $"{rateOf}, latency counted from when each should have left (0: as fast as possible).", HelpName = "N" };
+        private readonly Option<string> _warmUp = Option("--warmup", "How long to send before the measurement starts.", "DURATION", "1s");
+        private readonly Option<int?> _outstanding = new("--outstanding") { Description = $"{outstandingOf}; 1 sends one message at a time (default {OutstandingDefault}).", HelpName = "N" };
+        private readonly Option<double> _rate = new("--rate") { Description = $"{rateOf} (0: as fast as possible). Latency is measured from each message's scheduled send time.", HelpName = "N" };
         private readonly Option<string> _level = RingCommands.Level();
 
         public IEnumerable<Option> Options => [_size, _seconds, _warmUp, _outstanding, _rate, _level];

@@ -2,16 +2,16 @@ using Membership.V1;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>What a benchmark of the ring does.</summary>
-/// <param name="Sockets">The daemons, each of which sends (unless <paramref name="ReceiveOnly"/>) and is listened to.</param>
-/// <param name="ReceiveOnly">Send nothing; measure what others send.</param>
-/// <param name="Size">Bytes of each payload.</param>
-/// <param name="Measured">How long is measured.</param>
-/// <param name="WarmUp">How long is sent before that.</param>
-/// <param name="Outstanding">Messages of one sender that its own subscription has not shown yet; 1 is a closed loop.</param>
-/// <param name="Rate">Messages a second of each sender; 0 as fast as <paramref name="Outstanding"/> lets it.</param>
-/// <param name="Level">Agreed or safe.</param>
-/// <param name="IdleFirst">Measure the first message on an idle ring before.</param>
+/// <summary>The settings of a ring or process group benchmark.</summary>
+/// <param name="Sockets">The daemons' sockets. The benchmark receives from each daemon and, unless <paramref name="ReceiveOnly"/> is set, sends through each.</param>
+/// <param name="ReceiveOnly">Whether to send nothing and only measure the messages of other senders.</param>
+/// <param name="Size">The size of each payload, in bytes.</param>
+/// <param name="Measured">The length of the measurement period.</param>
+/// <param name="WarmUp">How long to send before the measurement starts.</param>
+/// <param name="Outstanding">The maximum number of messages that a sender has sent but not yet received back. 1 gives a closed loop.</param>
+/// <param name="Rate">Messages per second for each sender. 0 sends as fast as <paramref name="Outstanding"/> allows.</param>
+/// <param name="Level">The delivery guarantee: agreed or safe.</param>
+/// <param name="IdleFirst">Whether to measure message latency on an idle ring before the load test.</param>
 internal sealed record BenchOptions(
     IReadOnlyList<string> Sockets,
     bool ReceiveOnly,
@@ -23,15 +23,15 @@ internal sealed record BenchOptions(
     DeliveryLevel Level,
     bool IdleFirst)
 {
-    /// <summary>Its timestamps are nanoseconds of the machine's monotonic clock, which benchmarks in other processes read too.</summary>
+    /// <summary>The clock for message timestamps. They are nanoseconds of the host's monotonic clock, so benchmarks in other processes can compare them.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    /// <summary>Of a group: begin once it has so many members.</summary>
+    /// <summary>The number of members that the group must have before a group benchmark starts.</summary>
     public int Members { get; init; } = 1;
 
-    /// <summary>Of a group: further members at the same daemon, each with a connection of its own, that join before the warm-up and never read.</summary>
+    /// <summary>The number of extra group members that join before the warm-up and never read. Each has its own connection to the same daemon.</summary>
     public int Stalled { get; init; }
 
-    /// <summary>Of a group: read each message as an object of its own, not in place.</summary>
+    /// <summary>Whether a group benchmark copies each message into its own object instead of reading it in place.</summary>
     public bool Copies { get; init; }
 }

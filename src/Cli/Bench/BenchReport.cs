@@ -3,61 +3,61 @@ using System.Text.Json;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>What a benchmark measured, as text and as JSON.</summary>
+/// <summary>The results of a benchmark, formatted as text or JSON.</summary>
 internal sealed record BenchReport(BenchOptions Options, int Daemons, int Senders)
 {
-    /// <summary>The process group measured; null: the raw ring.</summary>
+    /// <summary>The process group that was measured, or null for the raw ring.</summary>
     public string? Group { get; init; }
 
-    /// <summary>Members it had at the start.</summary>
+    /// <summary>The number of group members when the benchmark started.</summary>
     public int Members { get; init; }
 
-    /// <summary>What the daemon's resident memory rose by in the measured time, at most, bytes; null: not measured.</summary>
+    /// <summary>The peak increase of the daemon's resident memory during the run, in bytes, or null if it was not measured.</summary>
     public long? DaemonGrowthBytes { get; init; }
 
-    /// <summary>Messages delivered a second, mean of all daemons.</summary>
+    /// <summary>Messages delivered per second, averaged over all daemons.</summary>
     public required double DeliveredPerSecond { get; init; }
 
-    /// <summary>Payload, 10^6 bytes a second, mean of all daemons.</summary>
+    /// <summary>Payload throughput in 10^6 bytes per second, averaged over all daemons.</summary>
     public required double MegabytesPerSecond { get; init; }
 
-    /// <summary>Messages sent by this process in all, warm-up included.</summary>
+    /// <summary>The total number of messages sent by this process, including the warm-up.</summary>
     public required long Sent { get; init; }
 
-    /// <summary>Latency of messages at the daemon they were sent through.</summary>
+    /// <summary>Delivery latency at the daemon through which a message was sent.</summary>
     public required LatencyHistogram Self { get; init; }
 
-    /// <summary>Latency of messages at the other daemons.</summary>
+    /// <summary>Delivery latency at the daemons other than the sender's.</summary>
     public required LatencyHistogram Other { get; init; }
 
-    /// <summary>Latency of messages that found the ring idle.</summary>
+    /// <summary>Delivery latency of messages sent on an idle ring.</summary>
     public required LatencyHistogram AfterIdle { get; init; }
 
-    /// <summary>CPU time of one daemon for each message it ordered; null when not known.</summary>
+    /// <summary>CPU time per daemon and ordered message, in microseconds, or null if unknown.</summary>
     public required double? CpuMicrosecondsPerMessage { get; init; }
 
-    /// <summary>Packets of all daemons driven for each message; null when not known.</summary>
+    /// <summary>Packets sent per message, summed over all daemons in the benchmark, or null if unknown.</summary>
     public required double? PacketsPerMessage { get; init; }
 
-    /// <summary>Views that came in between.</summary>
+    /// <summary>The number of view changes during the run.</summary>
     public required int ViewChanges { get; init; }
 
-    /// <summary>Times a reader was too slow and cut off; what it missed is not counted as delivered.</summary>
+    /// <summary>How many times a reader was disconnected for being too slow. Missed messages do not count as delivered.</summary>
     public required int Cuts { get; init; }
 
-    /// <summary>Messages that will never be delivered, by their receipt.</summary>
+    /// <summary>The number of messages whose receipt reported a delivery failure.</summary>
     public required long Failed { get; init; }
 
-    /// <summary>Why the first of them failed.</summary>
+    /// <summary>The failure reason of the first failed message, or null if none failed.</summary>
     public required string? FirstFailure { get; init; }
 
-    /// <summary>Messages out of order, twice or after a gap.</summary>
+    /// <summary>The number of messages that arrived out of order, as duplicates or after a gap.</summary>
     public required long OrderErrors { get; init; }
 
-    /// <summary>The first of them.</summary>
+    /// <summary>A description of the first ordering error, or null if there was none.</summary>
     public required string? OrderError { get; init; }
 
-    /// <summary>The fields of the JSON form, inside an open object.</summary>
+    /// <summary>Writes the results as properties of an already open JSON object.</summary>
     public void Write(Utf8JsonWriter json)
     {
         if (Group is not null)
@@ -90,7 +90,7 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
         json.WriteNumber("order_errors", OrderErrors);
     }
 
-    /// <summary>The text form.</summary>
+    /// <summary>Formats the results as a text summary.</summary>
     public string ToText() => string.Create(CultureInfo.InvariantCulture, $"""
          {Daemons} daemon(s), {Senders} sender(s), {Options.Size} B {Words.Of(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Measured.TotalSeconds} s
          delivered        {DeliveredPerSecond:0} msg/s   {MegabytesPerSecond:0.00} MB/s
@@ -99,7 +99,7 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
          after idle       {Text(AfterIdle)}
          CPU per message  {Text(CpuMicrosecondsPerMessage, "0.00", " us per daemon")}
          packets per msg  {Text(PacketsPerMessage, "0.000", "")}
-         view changes     {ViewChanges}, readers cut off {Cuts}, failed {Failed}, order errors {OrderErrors}
+         view changes     {ViewChanges}, slow readers disconnected {Cuts}, failed {Failed}, order errors {OrderErrors}
         """);
 
     private static string Text(double? value, string format, string unit) =>

@@ -2,20 +2,20 @@ using System.Buffers.Binary;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>The beginning of a benchmark's payload: who sent it, which of his messages it is, and when it should have left.</summary>
-/// <param name="Run">Random number of the sending process.</param>
-/// <param name="Sender">Sender within that process.</param>
-/// <param name="Number">The sender's messages, counted from 0.</param>
-/// <param name="IsAfterIdle">Sent on an idle ring, to measure how the first message fares.</param>
-/// <param name="SentNs">CLOCK_MONOTONIC, nanoseconds: comparable on one machine only.</param>
+/// <summary>The header of a benchmark payload: sender, sequence number and scheduled send time.</summary>
+/// <param name="Run">A random id of the sending process.</param>
+/// <param name="Sender">The index of the sender within that process.</param>
+/// <param name="Number">The sender's message sequence number, starting at 0.</param>
+/// <param name="IsAfterIdle">Whether the message was sent on an idle ring to measure first-message latency.</param>
+/// <param name="SentNs">The send time in CLOCK_MONOTONIC nanoseconds. Comparable only on the same host.</param>
 internal readonly record struct BenchStamp(uint Run, ushort Sender, uint Number, bool IsAfterIdle, long SentNs)
 {
-    /// <summary>Bytes of a stamp, the smallest payload of a benchmark.</summary>
+    /// <summary>The size of the header in bytes, which is also the minimum benchmark payload size.</summary>
     public const int Bytes = 24;
 
     private const uint Magic = 0x3142_524d; // "MRB1"
 
-    /// <summary>Writes the stamp at the beginning of a payload.</summary>
+    /// <summary>Writes the header at the start of a payload.</summary>
     public void Write(Span<byte> payload)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(payload, Magic);
@@ -26,7 +26,7 @@ internal readonly record struct BenchStamp(uint Run, ushort Sender, uint Number,
         BinaryPrimitives.WriteInt64LittleEndian(payload[16..], SentNs);
     }
 
-    /// <summary>Reads a stamp; false when the payload is not one of a benchmark.</summary>
+    /// <summary>Reads the header from a payload. Returns false if the payload is not a benchmark message.</summary>
     public static bool TryRead(ReadOnlySpan<byte> payload, out BenchStamp stamp)
     {
         stamp = default;

@@ -2,56 +2,56 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>What one reader of a benchmark saw: counts, measures latency, and checks that each sender's messages come once and in order.</summary>
-/// <param name="socket">The daemon it reads from, for messages.</param>
-/// <param name="run">The run of this process.</param>
-/// <param name="index">Which sender of this process sends through the same daemon.</param>
-/// <param name="window">When to measure.</param>
+/// <summary>Statistics of one benchmark reader. Counts messages, records latency and verifies that each sender's messages arrive exactly once and in order.</summary>
+/// <param name="socket">The socket of the reader's daemon, used in error messages.</param>
+/// <param name="run">The random run id of this process.</param>
+/// <param name="index">The index of the sender in this process that uses the same daemon.</param>
+/// <param name="window">The measurement period.</param>
 internal sealed class BenchTally(string socket, uint run, ushort index, MeasuredWindow window)
 {
-    private readonly Dictionary<ulong, uint> _next = [];   // by run and sender
+    private readonly Dictionary<ulong, uint> _next = [];   // The next expected sequence number, by run id and sender.
     private long _all;
     private long _ownRun;
     private bool _hasGap;
 
-    /// <summary>Latency of messages sent through this daemon.</summary>
+    /// <summary>Delivery latency of messages sent through this reader's daemon.</summary>
     public LatencyHistogram Self { get; } = new();
 
-    /// <summary>Latency of messages sent through other daemons.</summary>
+    /// <summary>Delivery latency of messages sent through other daemons.</summary>
     public LatencyHistogram Other { get; } = new();
 
-    /// <summary>Latency of messages that found the ring idle.</summary>
+    /// <summary>Delivery latency of messages sent on an idle ring.</summary>
     public LatencyHistogram AfterIdle { get; } = new();
 
-    /// <summary>Messages delivered in the measured time.</summary>
+    /// <summary>The number of messages delivered during the measurement period.</summary>
     public long Delivered { get; private set; }
 
-    /// <summary>Payload bytes delivered in the measured time.</summary>
+    /// <summary>The number of payload bytes delivered during the measurement period.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>How the order was broken first; null when it never was.</summary>
+    /// <summary>A description of the first ordering error, or null if there was none.</summary>
     public string? OrderError { get; private set; }
 
-    /// <summary>How often it was broken.</summary>
+    /// <summary>The number of ordering errors.</summary>
     public long OrderErrors { get; private set; }
 
-    /// <summary>Messages delivered here so far, measured or not.</summary>
+    /// <summary>The number of messages delivered to this reader so far, inside or outside the measurement period.</summary>
     public long All => Volatile.Read(ref _all);
 
-    /// <summary>Messages of this process delivered here so far.</summary>
+    /// <summary>The number of messages sent by this process that were delivered to this reader so far.</summary>
     public long OwnRun => Volatile.Read(ref _ownRun);
 
-    /// <summary>The stamp of a message that is sent through this daemon.</summary>
+    /// <summary>Creates the header for a message sent through this reader's daemon.</summary>
     public BenchStamp StampOf(uint number, bool isAfterIdle, long sentNs) => new(run, index, number, isAfterIdle, sentNs);
 
-    /// <summary>What comes next need not follow what came: this reader missed something.</summary>
+    /// <summary>Resets the order check after this reader missed messages, so that the gap is not reported as an error.</summary>
     public void Gap()
     {
         _hasGap = true;
         _next.Clear();
     }
 
-    /// <summary>Takes a message; returns one above its number when it is of this reader's own sender, else 0.</summary>
+    /// <summary>Records a delivered message. Returns its sequence number plus 1 if it came from this reader's own sender, otherwise 0.</summary>
     public uint Take(in BenchStamp stamp, int size, long nowNs)
     {
         CheckOrder(stamp);
@@ -70,7 +70,7 @@ internal sealed class BenchTally(string socket, uint run, ushort index, Measured
         return isSelf ? stamp.Number + 1 : 0;
     }
 
-    // What a sender sent before this process listened is not known; from its first message here on nothing may be missing.
+    // A sender in another process may have started before this reader, so its first number is arbitrary. After that, no number may be skipped.
     private void CheckOrder(in BenchStamp stamp)
     {
         ref var next = ref CollectionsMarshal.GetValueRefOrAddDefault(_next, ((ulong)stamp.Run << 16) | stamp.Sender, out var isKnown);
@@ -79,6 +79,6 @@ internal sealed class BenchTally(string socket, uint run, ushort index, Measured
         if (isKnown ? stamp.Number == expected : stamp.Run != run || stamp.Number == 0 || _hasGap)
             return;
         OrderErrors++;
-        OrderError ??= $"at {socket} message {stamp.Number} of sender {stamp.Run:x8}.{stamp.Sender} came when {expected} was expected";
+        OrderError ??= $"{socket} delivered message {stamp.Number} from sender {stamp.Run:x8}.{stamp.Sender}, but message {expected} was expected";
     }
 }

@@ -4,28 +4,28 @@ using Membership.Client;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Sends through one or several daemons of this machine and measures what they deliver: on the raw ring, or in a process group, as corosync's cpgbench.</summary>
-/// <param name="context">The command it runs in.</param>
-/// <param name="options">What is done.</param>
-/// <param name="group">The group to join; null: the raw ring.</param>
+/// <summary>Sends messages through one or more daemons on this host and measures their delivery, on the raw ring or in a process group (like corosync's cpgbench).</summary>
+/// <param name="context">The context of the running command.</param>
+/// <param name="options">The benchmark settings.</param>
+/// <param name="group">The group to join, or null to use the raw ring.</param>
 internal sealed class Benchmark(CommandContext context, BenchOptions options, string? group)
 {
-    /// <summary>How long a ring is left alone before a message that shall find it idle.</summary>
+    /// <summary>How long the ring is left idle before each idle-latency message.</summary>
     public static readonly TimeSpan IdleTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Messages each sender sends on the idle ring.</summary>
+    /// <summary>The number of messages that each sender sends on the idle ring.</summary>
     public const int IdleMessages = 5;
 
     private static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Asking a daemon what it has used keeps both processes busy for a tenth of a second. That would be the slowest hundredth of the messages, here and in benchmarks beside this one, so it stays this far from the measured time.</summary>
+    /// <summary>The gap between the measurement period and the queries for daemon resource usage. A query keeps both processes busy for about 100 ms, which would distort the p99 latency of this benchmark and of concurrent ones.</summary>
     private static readonly TimeSpan CostMargin = TimeSpan.FromMilliseconds(500);
 
     private readonly MeasuredWindow _window = new(options.Clock);
     private readonly List<MembershipClient> _daemons = [];
     private readonly List<BenchClient> _clients = [];
 
-    /// <summary>Runs the benchmark and returns what was measured.</summary>
+    /// <summary>Runs the benchmark and returns its results.</summary>
     public async Task<BenchReport> RunAsync(CancellationToken cancellationToken)
     {
         using var listening = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -52,7 +52,7 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         finally
         {
             await listening.CancelAsync();
-            await Task.WhenAll(listeners).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // thrown where it was waited for
+            await Task.WhenAll(listeners).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Failures were already thrown by earlier awaits.
             foreach (var client in _clients)
                 await client.DisposeAsync();
             foreach (var daemon in _daemons)
@@ -74,7 +74,7 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         }
     }
 
-    // The benchmark has a bound of its own on what is under way.
+    // Disables the SDK's limits, because the benchmark limits outstanding messages itself.
     private static void Unbounded(MembershipClientOptions options) => (options.GroupOutstandingMax, options.GroupOutstandingBytesMax) = (int.MaxValue, long.MaxValue);
 
     private async Task MeasureIdleAsync(CancellationToken cancellationToken)
@@ -96,7 +96,7 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         try
         {
             var growth = group is null ? Task.FromResult<long?>(null) : DaemonMemory.GrowthAsync(context.Host.Connector.ProcessOf(context.Socket), sending.Token);
-            // Before the load: under it a hundred joins take seconds, and benchmarks beside this one would end before it measures.
+            // Join before the load starts. Under load 100 joins take seconds, and concurrent benchmarks would finish before this one measures.
             if (stalled is not null)
                 await stalled.JoinAsync(options.Stalled, cancellationToken);
             if (!options.ReceiveOnly)
@@ -114,11 +114,11 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         finally
         {
             await sending.CancelAsync();
-            await Task.WhenAll(senders).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // thrown by WhileHealthyAsync
+            await Task.WhenAll(senders).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Failures were already thrown by WaitUnlessFaultedAsync.
         }
     }
 
-    // Waits for the time to pass; a part that ends before ends the benchmark with its error.
+    // Waits for the delay. If a sender or listener fails first, its exception ends the benchmark.
     private static async Task WhileHealthyAsync(Task passed, Task[] parts)
     {
         await await Task.WhenAny([passed, .. parts]);
@@ -137,12 +137,12 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
     {
         foreach (var client in _clients)
             await context.WithinTimeoutAsync(
-                group is null ? "waiting for the last receipts" : "waiting for the last own messages",
+                group is null ? "waiting for the last receipts" : "waiting for delivery of the last sent messages",
                 async token => await await Task.WhenAny([client.CompleteAsync(token).MayBeAbandoned(), .. listeners]), cancellationToken);
         if (group is not null)
             return;
 
-        // Everything this process sent and that did not fail must arrive at every daemon; a reader that was cut off has missed some of it.
+        // Every message that this process sent successfully must arrive at every daemon. Disconnected readers are exempt, because they missed some.
         var expected = _clients.Sum(static client => client.Sent - client.Failed);
         await context.WithinTimeoutAsync("waiting for the last messages at every daemon", async token =>
         {

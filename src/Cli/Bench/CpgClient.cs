@@ -2,22 +2,22 @@ using Membership.Client;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>A member of one group that sends stamped messages and measures those that come.</summary>
-/// <param name="options">What it does.</param>
-/// <param name="group">Joined, and read by nobody else.</param>
-/// <param name="tally">Measures what is read.</param>
+/// <summary>A benchmark client that is a member of a process group. Sends timestamped messages and measures the ones it receives.</summary>
+/// <param name="options">The benchmark settings.</param>
+/// <param name="group">The joined group. This client must be its only reader.</param>
+/// <param name="tally">Records statistics for the received messages.</param>
 internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchTally tally) : BenchClient(options, tally)
 {
     private readonly BenchOptions _options = options;
-    private readonly Queue<Task<GroupReceipt>> _receipts = new();   // of the sender; they come in its order
+    private readonly Queue<Task<GroupReceipt>> _receipts = new();   // Pending receipts, which complete in send order.
 
-    /// <summary>So many own deliveries make room for the sender at once, while more are on their way.</summary>
+    /// <summary>The number of self-deliveries to batch before advancing the send window, while more messages are in flight.</summary>
     private readonly int _settleAtOnce = Math.Clamp(options.Outstanding / 16, 1, 32);
 
-    private int _unsettled;   // own messages that came since the sender was told
+    private int _unsettled;   // Self-deliveries since the send window last advanced.
     private ulong _view;
 
-    /// <summary>Waits until every message sent was delivered here or has failed.</summary>
+    /// <summary>Waits until every sent message has been delivered locally or has failed.</summary>
     public override async Task CompleteAsync(CancellationToken cancellationToken)
     {
         foreach (var receipt in _receipts) await ((Task)receipt).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -34,7 +34,7 @@ internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchT
     protected override async ValueTask PostAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         var receipt = await group.PostAsync(payload, _options.Level, cancellationToken);
-        // What fails is not delivered here. Where nothing follows it the sender would wait for it for ever: only the message that fills the window can be such a one.
+        // A failed message is never delivered back. If it filled the window, no later delivery would unblock the sender, so its failure must.
         if (Window.IsFull) _ = receipt.ContinueWith(_ => Window.Settle(Sent), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         _receipts.Enqueue(receipt);
         CountFailures();

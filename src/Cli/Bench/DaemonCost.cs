@@ -3,29 +3,29 @@ using Membership.V1;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>What a daemon has used so far.</summary>
-/// <param name="CpuMicroseconds">User and system time of its process; null when it cannot be read.</param>
-/// <param name="Packets">Datagrams it sent, or frames where it does not count datagrams; null when it counts neither.</param>
+/// <summary>A daemon's cumulative CPU time and packet count.</summary>
+/// <param name="CpuMicroseconds">User plus system time of the daemon process, or null if it cannot be read.</param>
+/// <param name="Packets">The number of datagrams sent, or frames if the daemon does not count datagrams. Null if it counts neither.</param>
 internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
 {
-    // proc(5): /proc/PID/stat, fields 14 (utime) and 15 (stime), counted behind the command name, which may hold anything.
+    // proc(5): fields 14 (utime) and 15 (stime) of /proc/PID/stat. The indexes start after the command name, which can contain any character.
     private const int UserTimeAfterName = 11;
     private const int SystemTimeAfterName = 12;
 
-    /// <summary>Clock ticks of /proc a second; fixed at 100 for every Linux that .NET runs on (USER_HZ).</summary>
+    /// <summary>Clock ticks per second in /proc (USER_HZ). The value is 100 on every Linux platform that .NET supports.</summary>
     private const double TicksPerSecond = 100;
 
-    /// <summary>Messages of benchmarks that it has delivered.</summary>
+    /// <summary>The number of benchmark messages that the daemon has delivered.</summary>
     public long Messages { get; init; }
 
-    /// <summary>Reads the cost of a daemon now.</summary>
+    /// <summary>Reads a daemon's current CPU time from /proc and its packet count from its status.</summary>
     public static DaemonCost Of(int? processId, GetStatusResponse status) =>
         new(ReadProcess(processId, "stat") is { } stat ? ParseStat(stat) : null, Sum(status, "datagrams_sent") ?? Sum(status, "frames_sent"));
 
-    /// <summary>What was used since <paramref name="earlier"/>.</summary>
+    /// <summary>Returns the usage since the <paramref name="earlier"/> sample.</summary>
     public DaemonCost Since(DaemonCost earlier) => new(CpuMicroseconds - earlier.CpuMicroseconds, Packets - earlier.Packets) { Messages = Messages - earlier.Messages };
 
-    /// <summary>User and system time out of the text of /proc/PID/stat, microseconds; null when it is not such a text.</summary>
+    /// <summary>Parses user plus system time, in microseconds, from the contents of /proc/PID/stat. Returns null if the text is malformed.</summary>
     public static double? ParseStat(string stat)
     {
         var name = stat.LastIndexOf(')');
@@ -39,7 +39,7 @@ internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
             : null;
     }
 
-    /// <summary>A file of the kernel about a process; null when it cannot be read.</summary>
+    /// <summary>Reads a file in /proc/PID. Returns null if it cannot be read.</summary>
     public static string? ReadProcess(int? processId, string file)
     {
         if (processId is not { } id)
@@ -50,11 +50,11 @@ internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return null; // another machine's process, or /proc is hidden: reported as not measured
+            return null; // The process is on another host or /proc is hidden. The report shows "not measured".
         }
     }
 
-    // Counters may be kept per link, with the link in front of the name.
+    // Counters can be per link, with the link as a name prefix, so match by suffix.
     private static long? Sum(GetStatusResponse status, string ending)
     {
         var counters = status.Counters.Where(counter => counter.Key.EndsWith(ending, StringComparison.Ordinal)).ToList();

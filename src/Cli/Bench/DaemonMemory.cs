@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Watches how far a daemon's resident memory rises.</summary>
+/// <summary>Monitors the growth of a daemon's resident memory.</summary>
 internal static class DaemonMemory
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The largest rise above the first look until cancelled, bytes; null when it cannot be read.</summary>
+    /// <summary>Samples resident memory until cancelled. Returns the peak increase over the first sample in bytes, or null if it cannot be read.</summary>
     public static async Task<long?> GrowthAsync(int? processId, CancellationToken cancellationToken)
     {
         if (Resident(processId) is not { } first) return null;
@@ -20,7 +20,7 @@ internal static class DaemonMemory
         }
         catch (OperationCanceledException)
         {
-            // the measured time is over
+            // The measurement period has ended.
         }
         return growth;
     }

@@ -2,11 +2,11 @@ using System.Numerics;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Counts durations in buckets whose width grows with the value, so that every percentile is known to 1.6 % at constant cost.</summary>
-/// <remarks>As HdrHistogram: per power of two <see cref="StepsPerDoubling"/> equal buckets; values below that are exact. Nanoseconds.</remarks>
+/// <summary>A latency histogram with logarithmic buckets. Every percentile is accurate to 1.6 %, at constant cost.</summary>
+/// <remarks>As in HdrHistogram, each power of two has <see cref="StepsPerDoubling"/> equal buckets, and smaller values are exact. All values are in nanoseconds.</remarks>
 internal sealed class LatencyHistogram
 {
-    /// <summary>Buckets of one power of two.</summary>
+    /// <summary>The number of buckets per power of two.</summary>
     public const int StepsPerDoubling = 1 << StepBits;
 
     private const int StepBits = 6;
@@ -14,13 +14,13 @@ internal sealed class LatencyHistogram
 
     private readonly long[] _buckets = new long[Doublings * StepsPerDoubling];
 
-    /// <summary>How many durations were added.</summary>
+    /// <summary>The number of recorded durations.</summary>
     public long Count { get; private set; }
 
-    /// <summary>The longest, nanoseconds.</summary>
+    /// <summary>The longest recorded duration, in nanoseconds.</summary>
     public long MaxNs { get; private set; }
 
-    /// <summary>Adds a duration; a negative one counts as none.</summary>
+    /// <summary>Records a duration. A negative duration is recorded as zero.</summary>
     public void Add(long nanoseconds)
     {
         nanoseconds = Math.Max(0, nanoseconds);
@@ -29,7 +29,7 @@ internal sealed class LatencyHistogram
         MaxNs = Math.Max(MaxNs, nanoseconds);
     }
 
-    /// <summary>Adds everything of another histogram.</summary>
+    /// <summary>Merges another histogram into this one.</summary>
     public void Add(LatencyHistogram other)
     {
         for (var bucket = 0; bucket < _buckets.Length; bucket++)
@@ -38,7 +38,7 @@ internal sealed class LatencyHistogram
         MaxNs = Math.Max(MaxNs, other.MaxNs);
     }
 
-    /// <summary>The duration that <paramref name="share"/> (0 to 1) of all do not exceed, nanoseconds; 0 when empty.</summary>
+    /// <summary>Returns the duration at the quantile <paramref name="share"/> (0 to 1) in nanoseconds, or 0 if the histogram is empty.</summary>
     public long Percentile(double share)
     {
         var rank = Math.Max(1, (long)Math.Ceiling(share * Count));
@@ -60,7 +60,7 @@ internal sealed class LatencyHistogram
         return ((shift + 1) << StepBits) + (int)((value >> shift) - StepsPerDoubling);
     }
 
-    // The largest value of the bucket: a percentile is never understated.
+    // Returns the largest value in the bucket, so that a percentile is never understated.
     private static long UpperEdge(int bucket)
     {
         if (bucket < StepsPerDoubling)

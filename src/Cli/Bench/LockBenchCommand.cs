@@ -4,7 +4,7 @@ using System.Globalization;
 
 namespace Membership.Cli.Bench;
 
-/// <summary><c>mbr lock bench</c>: how many times a second locks are taken and given back, and how long one taking lasts.</summary>
+/// <summary><c>mbr lock bench</c>: measures acquire/release pairs per second and acquire latency.</summary>
 internal static class LockBenchCommand
 {
     private const int ClientsMax = 1000;
@@ -13,12 +13,12 @@ internal static class LockBenchCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var clients = new Option<int>("--clients") { Description = "Programs that take locks at the same time.", HelpName = "N", DefaultValueFactory = static _ => 1 };
-        var same = new Option<bool>("--same-name") { Description = "All want one lock (default: each its own)." };
-        var kept = new Option<bool>("--kept") { Description = "Let programs keep what they gave back until somebody else asks, as they usually do (default: each taking goes through the cluster)." };
-        var at = new Option<string?>("--at") { Description = "Spread the programs over several daemons of this machine.", HelpName = "A.sock,B.sock,..." };
+        var clients = new Option<int>("--clients") { Description = "Number of concurrent clients.", HelpName = "N", DefaultValueFactory = static _ => 1 };
+        var same = new Option<bool>("--same-name") { Description = "All clients compete for one lock (default: one lock per client)." };
+        var kept = new Option<bool>("--kept") { Description = "Let clients cache a released lock until another client requests it, as they normally do (default: every acquire goes through the cluster)." };
+        var at = new Option<string?>("--at") { Description = "Distribute the clients over several daemons on this host.", HelpName = "A.sock,B.sock,..." };
         var seconds = new Option<string>("--seconds") { Description = "How long to measure.", HelpName = "DURATION", DefaultValueFactory = static _ => "5s" };
-        return new Command("bench", "Take locks and give them back as fast as possible, and measure it.") { clients, same, kept, at, seconds }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return new Command("bench", "Measure lock throughput and latency by acquiring and releasing locks as fast as possible.") { clients, same, kept, at, seconds }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var count = Values.Within(parse, clients, 1, ClientsMax);
             var time = Values.Duration(parse, seconds, TimeSpan.FromMilliseconds(100), CommonOptions.TimeoutMax);
@@ -42,7 +42,7 @@ internal static class LockBenchCommand
                     json.WriteNumber("p50_us", Microseconds(0.5));
                     json.WriteNumber("p99_us", Microseconds(0.99));
                 },
-                string.Create(CultureInfo.InvariantCulture, $"{rate:F0} locks a second taken and given back by {count} clients; taking one lasts {Microseconds(0.5):F1} us (median), {Microseconds(0.99):F1} us (99 %)"));
+                string.Create(CultureInfo.InvariantCulture, $"{rate:F0} locks per second acquired and released by {count} clients; acquire latency {Microseconds(0.5):F1} us (median), {Microseconds(0.99):F1} us (p99)"));
             return ExitCode.Ok;
         });
     }
@@ -62,7 +62,7 @@ internal static class LockBenchCommand
         }
         catch (OperationCanceledException) when (over.IsCancellationRequested)
         {
-            // The time is over.
+            // The measurement period has ended.
         }
 
         return taken;

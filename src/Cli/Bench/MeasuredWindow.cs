@@ -1,12 +1,12 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>When a benchmark measures, on the machine's monotonic clock.</summary>
+/// <summary>The measurement period of a benchmark, on the host's monotonic clock.</summary>
 internal sealed class MeasuredWindow(TimeProvider clock)
 {
     private long _fromNs = long.MaxValue;
     private long _untilNs;
 
-    /// <summary>Measures for so long, after a while from now.</summary>
+    /// <summary>Schedules the period to start <paramref name="after"/> from now and to last for <paramref name="length"/>.</summary>
     public void Plan(TimeSpan after, TimeSpan length)
     {
         var fromNs = clock.GetTimestamp() + (long)after.TotalNanoseconds;
@@ -14,19 +14,19 @@ internal sealed class MeasuredWindow(TimeProvider clock)
         Volatile.Write(ref _fromNs, fromNs);
     }
 
-    /// <summary>True when that moment is measured.</summary>
+    /// <summary>Returns true if the timestamp, in nanoseconds, is within the measurement period.</summary>
     public bool Contains(long ns) => ns >= Volatile.Read(ref _fromNs) && ns < Volatile.Read(ref _untilNs);
 
-    /// <summary>Its length, seconds.</summary>
+    /// <summary>The length of the measurement period, in seconds.</summary>
     public double Seconds => (_untilNs - _fromNs) / 1e9;
 
-    /// <summary>Waits until so long before it begins.</summary>
+    /// <summary>Waits until <paramref name="margin"/> before the measurement period starts.</summary>
     public Task BeforeAsync(TimeSpan margin, CancellationToken cancellationToken) => UntilAsync(_fromNs - (long)margin.TotalNanoseconds, cancellationToken);
 
-    /// <summary>Waits until so long after it has ended.</summary>
+    /// <summary>Waits until <paramref name="margin"/> after the measurement period ends.</summary>
     public Task AfterAsync(TimeSpan margin, CancellationToken cancellationToken) => UntilAsync(_untilNs + (long)margin.TotalNanoseconds, cancellationToken);
 
-    // Timers go by a coarser clock and may fire early.
+    // Timers use a coarser clock and can fire early, so check the time in a loop.
     private async Task UntilAsync(long ns, CancellationToken cancellationToken)
     {
         while (ns - clock.GetTimestamp() is > 0 and var leftNs)

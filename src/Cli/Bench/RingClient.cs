@@ -3,27 +3,27 @@ using Membership.V1;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Sends on the raw ring and listens to it, through one daemon.</summary>
+/// <summary>A benchmark client that sends and receives on the raw ring through one daemon.</summary>
 internal sealed class RingClient(BenchOptions options, MembershipClient daemon, BenchTally tally) : BenchClient(options, tally)
 {
     private readonly BenchOptions _options = options;
-    private MulticastStream? _stream;   // null until it is opened to send
+    private MulticastStream? _stream;   // Null until OpenAsync is called.
     private Task _receipts = Task.CompletedTask;
-    private uint _settled;   // of the response at hand: one above the last own message
+    private uint _settled;   // The last self-delivered sequence number in the current batch, plus 1.
     private bool _hasView;
 
     public override async Task OpenAsync(CancellationToken cancellationToken)
     {
-        // The benchmark has a bound of its own on what is under way.
+        // Disable the SDK's limits, because the benchmark limits outstanding messages itself.
         var unbounded = new MulticastOptions { Level = _options.Level, MaxOutstanding = int.MaxValue, MaxOutstandingBytes = long.MaxValue, FlushTimeout = CommandContext.Slack };
         _stream = await daemon.OpenMulticastAsync(unbounded, cancellationToken);
         _receipts = ReadReceiptsAsync(_stream);
     }
 
-    /// <summary>Ends the stream and waits for the receipts of everything sent.</summary>
+    /// <summary>Completes the stream and waits for the receipts of all sent messages.</summary>
     public override async Task CompleteAsync(CancellationToken cancellationToken)
     {
-        await _stream!.CompleteAsync(cancellationToken);   // opened, for something was sent
+        await _stream!.CompleteAsync(cancellationToken);   // Not null: the stream was opened before sending.
         await _receipts.WaitAsync(cancellationToken);
     }
 
@@ -31,12 +31,12 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
     {
         if (_stream is not null)
             await _stream.DisposeAsync();
-        await _receipts.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // CompleteAsync has thrown what matters
+        await _receipts.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // CompleteAsync has already thrown any relevant failure.
         await base.DisposeAsync();
     }
 
     protected override async ValueTask PostAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
-        await _stream!.SendAsync(payload, cancellationToken);   // opened before anything is sent
+        await _stream!.SendAsync(payload, cancellationToken);   // Not null: the stream is opened before sending.
 
     protected override async Task ReadAsync(CancellationToken cancellationToken)
     {
@@ -44,7 +44,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
         {
             await ReadUntilCutAsync(cancellationToken);
 
-            // What was missed is gone: the order is checked anew from here on, and nobody waits for messages that may be among it.
+            // Missed messages cannot be recovered. Restart the order check, and stop waiting for sent messages that may have been missed.
             Cuts++;
             Tally.Gap();
             Window.Settle(Sent);
@@ -67,7 +67,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
         }
         catch (SubscriptionCutException)
         {
-            // it goes on with the current view
+            // The caller subscribes again, starting at the current view.
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
         await foreach (var receipt in stream.ReadReceiptsAsync())
         {
             if (receipt.Failure is { } failure)
-                Fail(failure, (uint)receipt.Number);   // receipts come in order
+                Fail(failure, (uint)receipt.Number);   // Receipts arrive in send order.
         }
     }
 }

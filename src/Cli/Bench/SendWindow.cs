@@ -1,17 +1,17 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>When a benchmark's sender may send: a bound on messages whose own delivery was not read yet, and a pace.</summary>
+/// <summary>Flow control for a benchmark sender. Limits the messages that were sent but not yet read back, and enforces the send rate.</summary>
 /// <remarks>
-/// With a rate the stamp is the time at which a message should have left: a daemon that stalls cannot hide its stall by
-/// slowing the sender down ("coordinated omission"). What falls due within a millisecond leaves together: a sender that waited for each message alone would
-/// keep a processor busy that the daemons need. A lone message at a pace is stamped when it leaves: nothing it could wait for is behind it.
+/// With a fixed rate, a message carries its scheduled send time. A stalled daemon therefore cannot hide the stall by slowing the sender down (coordinated omission).
+/// Messages that are due within the same millisecond are sent together, because timing each one separately would occupy a CPU that the daemons need.
+/// With only one outstanding message, the actual send time is used, because no other message can queue behind it.
 /// </remarks>
 internal sealed class SendWindow(BenchOptions options) : IDisposable
 {
-    /// <summary>Messages of one request.</summary>
+    /// <summary>The maximum number of messages in one batch.</summary>
     public const int BatchMax = 256;
 
-    /// <summary>Payload bytes of one request, unless a single message is larger.</summary>
+    /// <summary>The maximum payload bytes in one batch, unless a single message is larger.</summary>
     public const int BatchBytesMax = 256 * 1024;
 
     private readonly Ticker? _ticker = options is { Rate: > 0, ReceiveOnly: false } ? new Ticker() : null;
@@ -20,29 +20,29 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     private long _startedNs;
     private uint _first;
     private uint _sent;
-    private uint _settled;                    // this and the next: changed under the lock
-    private TaskCompletionSource? _waiting;   // whoever waits until more is settled
-    private bool _isCaughtUp;                 // the last request took all that was due: the next one waits for a tick
+    private uint _settled;                    // This field and the next are written under the lock.
+    private TaskCompletionSource? _waiting;   // Completed when more messages are settled.
+    private bool _isCaughtUp;                 // The last batch included all due messages, so the next waits for a tick.
 
-    /// <summary>Messages sent so far: the number of the next one.</summary>
+    /// <summary>The number of messages sent so far, which is also the next sequence number.</summary>
     public uint Sent => Volatile.Read(ref _sent);
 
-    /// <summary>The next message has to wait.</summary>
+    /// <summary>Whether the limit on outstanding messages has been reached, so that the next message must wait.</summary>
     public bool IsFull => Room <= 0;
 
     private int Room => options.Outstanding - (int)(_sent - Volatile.Read(ref _settled));
 
-    /// <summary>Counts time and messages of the load from now on.</summary>
+    /// <summary>Starts the send schedule at the current time and sequence number.</summary>
     public void Begin() => (_startedNs, _first) = (options.Clock.GetTimestamp(), _sent);
 
-    /// <summary>Waits until a message may leave; returns how many may by then.</summary>
+    /// <summary>Waits until at least one message may be sent, and returns how many may be sent now.</summary>
     public async ValueTask<int> NextAsync(CancellationToken stop)
     {
         await RoomAsync(stop);
         if (options.Rate <= 0) return Math.Min(Room, _batchMax);
         while (_isCaughtUp || DueNs(0) > options.Clock.GetTimestamp())
         {
-            await _ticker!.NextAsync(stop);   // not null: it sends at a rate
+            await _ticker!.NextAsync(stop);   // Not null when a rate is set.
             _isCaughtUp = false;
         }
         var (batch, max) = (1, Math.Min(Room, _batchMax));
@@ -51,32 +51,32 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
         return batch;
     }
 
-    /// <summary>Waits for room for one message, whatever the pace.</summary>
+    /// <summary>Waits until the window has capacity for one message, ignoring the send rate.</summary>
     public async ValueTask RoomAsync(CancellationToken cancellationToken)
     {
         while (IsFull) await MoreSettledAsync(_sent - (uint)options.Outstanding, cancellationToken);
     }
 
-    /// <summary>The stamp of the message that is <paramref name="ahead"/> behind the next one.</summary>
+    /// <summary>Returns the send timestamp for the message that comes <paramref name="ahead"/> positions after the next one.</summary>
     public long StampNs(uint ahead) => options.Rate > 0 && options.Outstanding > 1 ? DueNs(ahead) : options.Clock.GetTimestamp();
 
-    /// <summary>So many more are about to be sent.</summary>
+    /// <summary>Reserves window capacity for messages that are about to be sent.</summary>
     public void Take(int count) => Volatile.Write(ref _sent, _sent + (uint)count);
 
-    /// <summary>Messages with lower numbers are no longer outstanding: delivered, failed, or lost to a reader that was cut off.</summary>
+    /// <summary>Marks all messages numbered below <paramref name="upTo"/> as no longer outstanding: delivered, failed, or missed by a disconnected reader.</summary>
     public void Settle(uint upTo)
     {
         TaskCompletionSource? waiting;
-        lock (_gate)   // the reader settles deliveries, who reads receipts failures
+        lock (_gate)   // Both the message reader and the receipt reader call this method.
         {
             if (upTo <= _settled) return;
             Volatile.Write(ref _settled, upTo);
             (waiting, _waiting) = (_waiting, null);
         }
-        waiting?.SetResult();   // the sender goes on here, as a program does that answers what it has read
+        waiting?.SetResult();   // The sender resumes inline, like a client that replies to a message it has just read.
     }
 
-    /// <summary>Waits until nothing is outstanding.</summary>
+    /// <summary>Waits until no messages are outstanding.</summary>
     public async Task AllSettledAsync(CancellationToken cancellationToken)
     {
         while (Volatile.Read(ref _settled) is var settled && settled < _sent) await MoreSettledAsync(settled, cancellationToken);

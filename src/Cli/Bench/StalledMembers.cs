@@ -3,13 +3,13 @@ using Membership.Client;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Members of a group that never read what they get: the daemon has to cut them off and nobody else may notice.</summary>
+/// <summary>Group members that never read their messages. The daemon must disconnect them without affecting other members.</summary>
 internal sealed class StalledMembers(CommandContext context, string group) : IAsyncDisposable
 {
     private readonly CommandContext _context = context with { Program = "mbr bench stalled" };
     private readonly List<MembershipClient> _members = [];
 
-    /// <summary>Joins so many, one connection each.</summary>
+    /// <summary>Adds members, each with its own connection, until there are <paramref name="count"/>.</summary>
     public async Task JoinAsync(int count, CancellationToken cancellationToken)
     {
         while (_members.Count < count)

@@ -1,7 +1,7 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>Wakes a paced sender once a millisecond, on a thread of its own, where the sender goes on.</summary>
-/// <remarks>The runtime's timers look at a clock that moves every 4 ms on most kernels, and a thread of the pool spins after each wake-up: both would be measured as latency.</remarks>
+/// <summary>Wakes a rate-limited sender every millisecond from a dedicated thread. The sender resumes on that thread.</summary>
+/// <remarks>.NET timers use a clock with 4 ms resolution on most kernels, and thread pool threads spin after each wake-up. Both would show up as latency.</remarks>
 internal sealed class Ticker : IDisposable
 {
     private const int TickMs = 1;

@@ -1,41 +1,41 @@
 namespace Membership.Cli.Demo;
 
-/// <summary>What became of one question to the service.</summary>
-/// <param name="Asked">When it was asked, on the demo's clock.</param>
-/// <param name="Ended">When the answer, or the certainty that there is none, was there.</param>
-/// <param name="By">Who answered; null: nobody.</param>
+/// <summary>The result of one HTTP request to the demo service.</summary>
+/// <param name="Asked">When the request was sent, on the demo's clock.</param>
+/// <param name="Ended">When the response arrived or the request failed.</param>
+/// <param name="By">The service instance that responded, or null if the request failed.</param>
 internal readonly record struct Answer(long Asked, long Ended, ServiceStart? By);
 
-/// <summary>What was heard since the counting began anew.</summary>
-/// <param name="Answers">Questions that were answered.</param>
-/// <param name="Lost">Questions that were not; before the very first answer there is nothing to lose.</param>
-/// <param name="Stale">Answers of one that had an heir which had answered before the question was asked: two owners at a time.</param>
-/// <param name="Silence">The longest time without an answer.</param>
+/// <summary>Statistics for requests to the demo service since the last reset.</summary>
+/// <param name="Answers">The number of requests that got a response.</param>
+/// <param name="Lost">The number of failed requests. Failures before the service's very first response are not counted.</param>
+/// <param name="Stale">The number of responses from an old instance to requests sent after its successor had already responded. Any such response proves split brain.</param>
+/// <param name="Silence">The longest time without a response (downtime).</param>
 internal sealed record AnswerCount(int Answers, int Lost, int Stale, TimeSpan Silence)
 {
-    /// <summary>Nothing yet.</summary>
+    /// <summary>The statistics before any request.</summary>
     public static AnswerCount None { get; } = new(0, 0, 0, TimeSpan.Zero);
 }
 
-/// <summary>Who answered when: finds silence, and answers of two owners.</summary>
+/// <summary>Tracks which service instance responded when, to measure downtime and detect two instances running at once (split brain).</summary>
 internal sealed class AnswerBook(TimeProvider time)
 {
-    private readonly Dictionary<ServiceStart, long> _replaced = []; // those that had an heir, and since when; a handful in a demo
+    private readonly Dictionary<ServiceStart, long> _replaced = []; // When each old instance was replaced. A demo has only a few.
     private long? _lastAnswer;
 
-    /// <summary>The one that was heard of last for the first time: the owner.</summary>
+    /// <summary>The current instance: the one whose first response is the most recent.</summary>
     public ServiceStart? Owner { get; private set; }
 
-    /// <summary>Since <see cref="Begin"/>.</summary>
+    /// <summary>The statistics since the last call to <see cref="Begin"/>.</summary>
     public AnswerCount Count { get; private set; } = AnswerCount.None;
 
-    /// <summary>Counts anew.</summary>
+    /// <summary>Resets the statistics.</summary>
     public void Begin() => Count = AnswerCount.None;
 
-    /// <summary>Takes in what became of one question, in the order in which they ended.</summary>
+    /// <summary>Records the result of one request. Results must be added in completion order.</summary>
     public void Add(Answer answer)
     {
-        // Counted while it lasts: a service that never comes back is no short silence.
+        // Failed requests also extend the downtime. Otherwise a service that never recovers would report a short downtime.
         var silence = time.GetElapsedTime(_lastAnswer ?? answer.Ended, answer.Ended);
         if (silence > Count.Silence) Count = Count with { Silence = silence };
         if (answer.By is not { } by)

@@ -3,15 +3,15 @@ using System.Diagnostics;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Starts child processes from one thread that lives as long as this object.</summary>
+/// <summary>Starts child processes from a dedicated thread that lives as long as this object.</summary>
 /// <remarks>
-/// The children ask the kernel for SIGKILL when their parent dies (<c>setpriv --pdeathsig</c>), so that not even a killed demo leaves
-/// daemons behind. The kernel means the parent <em>thread</em>, so they must not be started from a pool thread, which may end at any time.
-/// <c>setsid</c> keeps Ctrl-C on the terminal from reaching them: the demo stops them in its own order.
+/// Each child asks the kernel for SIGKILL when its parent dies (<c>setpriv --pdeathsig</c>), so even a killed demo leaves no daemons behind.
+/// The signal is tied to the parent <em>thread</em>, so children must not be started from a thread pool thread, which can exit at any time.
+/// <c>setsid</c> keeps the terminal's Ctrl-C from reaching the children, so the demo can shut them down in order.
 /// </remarks>
 internal sealed class ChildStarter : IDisposable
 {
-    // Both programs are of util-linux. Where they are missing the child runs without that protection. exec keeps the process id throughout.
+    // setpriv and setsid are part of util-linux. If one is missing, the child runs without that protection. Each exec keeps the process id.
     private const string Script =
         "log=$1; shift; " +
         "command -v setpriv >/dev/null && set -- setpriv --pdeathsig KILL \"$@\"; " +
@@ -21,7 +21,7 @@ internal sealed class ChildStarter : IDisposable
     private readonly BlockingCollection<Action> _requests = [];
     private readonly Thread _thread;
 
-    /// <summary>Starts the thread.</summary>
+    /// <summary>Starts the launcher thread.</summary>
     public ChildStarter()
     {
         _thread = new Thread(Run) { IsBackground = true, Name = "child starter" };
@@ -48,7 +48,7 @@ internal sealed class ChildStarter : IDisposable
         return await started.Task;
     }
 
-    /// <summary>Ends the thread; children that still run are killed by that.</summary>
+    /// <summary>Stops the launcher thread, which makes the kernel kill any children that are still running.</summary>
     public void Dispose()
     {
         _requests.CompleteAdding();

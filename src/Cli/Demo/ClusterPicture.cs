@@ -4,37 +4,37 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>One node as the demo sees it.</summary>
+/// <summary>The demo's current knowledge of one node.</summary>
 internal sealed class NodePicture(int id)
 {
-    /// <summary>1 and up.</summary>
+    /// <summary>The node id, starting at 1.</summary>
     public int Id { get; } = id;
 
-    /// <summary>The process, null while there is none.</summary>
+    /// <summary>The daemon's process id, or null while the daemon is not running.</summary>
     public int? ProcessId { get; set; }
 
-    /// <summary>The regular view it is in; null while its stream is away.</summary>
+    /// <summary>The node's current regular view, or null while its event stream is disconnected.</summary>
     public View? View { get; set; }
 
-    /// <summary>It is on the way to another view.</summary>
+    /// <summary>Whether the node is in a transitional view, between two regular views.</summary>
     public bool InTransition { get; set; }
 
-    /// <summary>Its last answer; null when the last question got none.</summary>
+    /// <summary>The node's latest status, or null if the last status request got no response.</summary>
     public GetStatusResponse? Status { get; set; }
 
-    /// <summary>Messages it delivered since the start of the demo, all its starts together.</summary>
+    /// <summary>The number of messages that the node has delivered since the demo started, across daemon restarts.</summary>
     public long Delivered { get; set; }
 
-    /// <summary>Messages it delivered per second, lately.</summary>
+    /// <summary>The node's recent delivery rate, in messages per second.</summary>
     public double Rate { get; set; }
 
-    /// <summary>What it knows of the resources; null until it says so, and while it does not run.</summary>
+    /// <summary>The node's resource table. Null until the node reports it and while its daemon is not running.</summary>
     public ResourceTable? Resources { get; set; }
 
-    /// <summary>It was frozen until then (timestamp of the demo's clock), or null.</summary>
+    /// <summary>When the node's freeze ends, as a timestamp of the demo's clock, or null if it is not frozen.</summary>
     public long? FrozenUntil { get; set; }
 
-    /// <summary>Members of its view, ascending; empty without a view.</summary>
+    /// <summary>The members of the node's view in ascending order. Empty if it has no view.</summary>
     public IReadOnlyList<int> Members => View is null ? [] : [.. View.Members.Select(member => (int)member.Node)];
 
     internal long RateCount { get; set; }
@@ -42,10 +42,10 @@ internal sealed class NodePicture(int id)
     internal long RateSince { get; set; }
 }
 
-/// <summary>Everything the demo knows, owned by one loop: changed by events, read by the screen, the tour and the log.</summary>
+/// <summary>The demo's model of the cluster. Owned by one event loop, which updates it from events. The screen, the scripts and the log read it.</summary>
 internal sealed class ClusterPicture
 {
-    /// <summary>Last happenings kept for the screen.</summary>
+    /// <summary>The maximum number of recent log entries kept for the screen.</summary>
     public const int HappeningsMax = 200;
 
     private static readonly TimeSpan RateWindow = TimeSpan.FromSeconds(1);
@@ -53,7 +53,7 @@ internal sealed class ClusterPicture
     private readonly long _origin;
     private readonly List<DemoLine> _happenings = [];
 
-    /// <summary>A picture of nodes 1 to <paramref name="nodes"/>, none of them started; <paramref name="service"/>: where the cluster's service answers, null without one.</summary>
+    /// <summary>Creates the state for nodes 1 to <paramref name="nodes"/>, all stopped. <paramref name="service"/> is the demo service's address, or null if there is no service.</summary>
     public ClusterPicture(int nodes, TimeProvider time, IPEndPoint? service = null)
     {
         ServiceAddress = service;
@@ -63,46 +63,46 @@ internal sealed class ClusterPicture
         Answers = new AnswerBook(time);
     }
 
-    /// <summary>All nodes, ascending.</summary>
+    /// <summary>All nodes in ascending id order.</summary>
     public IReadOnlyList<NodePicture> Nodes { get; }
 
-    /// <summary>The comparison of what they deliver.</summary>
+    /// <summary>Verifies that the nodes deliver messages in the same order.</summary>
     public OrderBook Order { get; } = new();
 
-    /// <summary>Where the service answers; null: there is none.</summary>
+    /// <summary>The address of the demo service, or null if there is no service.</summary>
     public IPEndPoint? ServiceAddress { get; }
 
-    /// <summary>Who answered for the service.</summary>
+    /// <summary>Tracks the responses of the demo service.</summary>
     public AnswerBook Answers { get; }
 
-    /// <summary>The service as the cluster has it: the newest that any node knows (one that was frozen or cut off is behind); null while none says anything.</summary>
+    /// <summary>The service's status from the newest resource table of any node, or null if no node has reported one. A frozen or partitioned node may have an older table.</summary>
     public ResourceStatus? Service => Nodes.Select(node => node.Resources).OfType<ResourceTable>()
         .MaxBy(table => (table.Era, table.Place, table.Quorate))?.Resources.FirstOrDefault(resource => resource.Name == DemoService.ResourceName);
 
-    /// <summary>The faults in force.</summary>
+    /// <summary>The currently injected faults.</summary>
     public FaultPlan Faults { get; private set; } = FaultPlan.None;
 
-    /// <summary>Receipts for messages of the demo's own pump.</summary>
+    /// <summary>The number of delivery receipts for the messages that the demo generates.</summary>
     public long Receipts { get; private set; }
 
-    /// <summary>Messages that got a failure for a receipt.</summary>
+    /// <summary>The number of generated messages whose receipt reported a failure.</summary>
     public long Failed { get; private set; }
 
-    /// <summary>Daemons that ended although nobody had asked them to, in words.</summary>
+    /// <summary>A description of each daemon exit that the demo did not request.</summary>
     public IReadOnlyList<string> Surprises => _surprises;
 
-    /// <summary>What happened lately, oldest first.</summary>
+    /// <summary>The recent log entries, oldest first.</summary>
     public IReadOnlyList<DemoLine> Happenings => _happenings;
 
     private readonly List<string> _surprises = [];
 
-    /// <summary>The node with a number.</summary>
+    /// <summary>Gets the node with the given id.</summary>
     public NodePicture this[int node] => Nodes[node - 1];
 
-    /// <summary>Time since the demo began.</summary>
+    /// <summary>The time since the demo started.</summary>
     public TimeSpan Elapsed => _time.GetElapsedTime(_origin);
 
-    /// <summary>Do exactly these nodes share one view that holds exactly them?</summary>
+    /// <summary>Returns true if the given nodes are all in the same regular view and that view has no other members.</summary>
     public bool IsOneView(IEnumerable<int> nodes)
     {
         var wanted = nodes.Order().ToList();
@@ -110,7 +110,7 @@ internal sealed class ClusterPicture
         return first is not null && wanted.All(node => this[node].View?.Id == first.Id && !this[node].InTransition && this[node].Members.SequenceEqual(wanted));
     }
 
-    /// <summary>Takes in one event; returns what is worth a line, or null.</summary>
+    /// <summary>Applies one event. Returns the line to log for it, or null if there is none.</summary>
     public string? Apply(DemoEvent what)
     {
         var line = Change(what);
@@ -126,7 +126,7 @@ internal sealed class ClusterPicture
         {
             case DemoEvent.Started started:
                 this[started.Node].ProcessId = started.ProcessId;
-                return $"n{started.Node} started (process {started.ProcessId})";
+                return $"n{started.Node} started (pid {started.ProcessId})";
             case DemoEvent.Exited exited:
                 return OnExited(exited);
             case DemoEvent.StreamBegan began:
@@ -138,7 +138,7 @@ internal sealed class ClusterPicture
                 Order.End(ended.Node);
                 this[ended.Node].View = null;
                 this[ended.Node].InTransition = false;
-                return ended.Why is null ? null : $"n{ended.Node}: stream ended: {ended.Why}";
+                return ended.Why is null ? null : $"n{ended.Node}: event stream closed: {ended.Why}";
             case DemoEvent.Status status:
                 this[status.Node].Status = status.Answer;
                 return null;
@@ -167,7 +167,7 @@ internal sealed class ClusterPicture
                 UpdateRates();
                 return null;
             default:
-                throw new System.Diagnostics.UnreachableException($"an unknown event: {what}");
+                throw new System.Diagnostics.UnreachableException($"unknown event: {what}");
         }
     }
 
@@ -179,13 +179,13 @@ internal sealed class ClusterPicture
         node.View = null;
         node.Resources = null;
         node.FrozenUntil = null;
-        if (exited.Expected) return $"n{exited.Node} ended (exit code {exited.Code})";
-        var surprise = $"n{exited.Node} ended by itself with exit code {exited.Code}";
+        if (exited.Expected) return $"n{exited.Node} exited (exit code {exited.Code})";
+        var surprise = $"n{exited.Node} exited unexpectedly with exit code {exited.Code}";
         _surprises.Add(surprise);
         return surprise;
     }
 
-    // One line for each thing that happens to the service, whichever node is the first to know it.
+    // Logs each change of the service's state or owner once, when the first node reports it.
     private string? OnResources(NodePicture node, ResourceTable table)
     {
         var before = Service;
@@ -197,7 +197,7 @@ internal sealed class ClusterPicture
     {
         var before = Answers.Owner;
         Answers.Add(answer);
-        return Answers.Owner is { } owner && owner != before ? $"n{owner.Node} answers for the service" : null;
+        return Answers.Owner is { } owner && owner != before ? $"the service is responding from n{owner.Node}" : null;
     }
 
     private string? OnStream(NodePicture node, IReadOnlyList<RingEvent> piece)
@@ -214,7 +214,7 @@ internal sealed class ClusterPicture
                     OnMessage(node, item.Message);
                     break;
                 default:
-                    break; // an event of a newer daemon
+                    break; // Ignore event types added by a newer daemon.
             }
         }
 
@@ -227,7 +227,7 @@ internal sealed class ClusterPicture
         node.InTransition = view.Transitional;
         if (view.Transitional) return null;
         node.View = view;
-        return $"n{node.Id}: view {view.Number} with {DemoText.Nodes(node.Members)}";
+        return $"n{node.Id}: view {view.Number}, members {DemoText.Nodes(node.Members)}";
     }
 
     private void OnMessage(NodePicture node, RingMessage message)
@@ -251,7 +251,7 @@ internal sealed class ClusterPicture
     }
 }
 
-/// <summary>One line of the demo's history.</summary>
-/// <param name="At">Since the demo began.</param>
-/// <param name="Text">What happened.</param>
+/// <summary>One entry in the demo's event log.</summary>
+/// <param name="At">The time since the demo started.</param>
+/// <param name="Text">The description of the event.</param>
 internal sealed record DemoLine(TimeSpan At, string Text);

@@ -3,25 +3,25 @@ using System.Net.Sockets;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Addresses of the demo's nodes: 127.0.0.11 and up for link A, 127.0.1.11 and up for link B, one port for all.</summary>
-/// <param name="Port">The same on every address; UDP for the ring, TCP for tripwires.</param>
+/// <summary>The addresses of the demo's nodes: from 127.0.0.11 for link A and from 127.0.1.11 for link B, all with the same port.</summary>
+/// <param name="Port">The port used on every address: UDP for the ring, TCP for tripwires (idle connections that detect a crash).</param>
 internal sealed record DemoAddresses(int Port)
 {
-    /// <summary>Links of each node.</summary>
+    /// <summary>The number of links per node.</summary>
     public const int Links = 2;
 
-    // Below the range the kernel takes for outgoing connections (32768 and up by default), so that none of those collides later.
+    // Stay below the kernel's ephemeral port range (from 32768 by default), so that no outgoing connection takes the port later.
     private const int PortMin = 20_000;
     private const int PortMax = 32_000;
     private const int AttemptsMax = 50;
 
-    /// <summary>The address of a node on a link (0 = A).</summary>
+    /// <summary>Returns the address of a node on a link (0 is link A).</summary>
     public IPEndPoint Of(int node, int link) => new(new IPAddress([127, 0, (byte)link, (byte)(10 + node)]), Port);
 
-    /// <summary>Where the demo's service answers: an address that belongs to no node, as a service's should.</summary>
+    /// <summary>The address of the demo service. Like a virtual IP, it does not belong to any node.</summary>
     public IPEndPoint Service => new(new IPAddress([127, 0, 0, 99]), Port);
 
-    /// <summary>Finds a port that is free on every address the nodes and the service need; null when <see cref="AttemptsMax"/> random ones were all taken.</summary>
+    /// <summary>Finds a port that is free on all node and service addresses. Returns null if <see cref="AttemptsMax"/> random ports were all in use.</summary>
     public static DemoAddresses? Find(int nodes, Random random)
     {
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
@@ -56,7 +56,7 @@ internal sealed record DemoAddresses(int Port)
         }
         catch (SocketException)
         {
-            return false; // taken: the caller tries another
+            return false; // The port is in use. The caller tries another one.
         }
     }
 }

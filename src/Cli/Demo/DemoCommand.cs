@@ -5,7 +5,7 @@ using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
-/// <summary><c>mbr demo</c>: a cluster of real daemons on this machine's loopback addresses, without root.</summary>
+/// <summary><c>mbr demo</c>: runs a cluster of real daemons on this host's loopback addresses, without root.</summary>
 internal static class DemoCommand
 {
     private const int NodesDefault = 5;
@@ -17,13 +17,13 @@ internal static class DemoCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var nodes = new Option<int>("--nodes") { Description = $"How many nodes, 1 to {NodesMax}.", HelpName = "N", DefaultValueFactory = static _ => NodesDefault };
-        var script = new Option<string?>("--script") { Description = "tour: what happens to a ring; failover: what happens to a service. Both check what they promise; exit code 0 only when all of it happened.", HelpName = "NAME" };
-        var keep = new Option<bool>("--keep") { Description = "Keep the folder with configuration, state and logs." };
-        var page = new Option<bool>("--page") { Description = "Show the cluster in your browser, too, at the address that is printed." };
-        var json = new Option<bool>("--json") { Description = "Write one JSON object a line instead of a screen." };
+        var nodes = new Option<int>("--nodes") { Description = $"Number of nodes, 1 to {NodesMax}.", HelpName = "N", DefaultValueFactory = static _ => NodesDefault };
+        var script = new Option<string?>("--script") { Description = "Run a scripted demo: tour (membership, quorum and message order under faults) or failover (failover of a service). Each step is checked; exits 0 only if all steps pass.", HelpName = "NAME" };
+        var keep = new Option<bool>("--keep") { Description = "Keep the temporary directory with the configuration, state and logs." };
+        var page = new Option<bool>("--page") { Description = "Also serve the cluster's web page and print its URL." };
+        var json = new Option<bool>("--json") { Description = "Print one JSON object per line instead of the live screen." };
         script.AcceptOnlyFromAmong(TourName, FailoverName);
-        var command = new Command("demo", "Run a cluster of real daemons on this machine, without root; kill, split, cut and freeze them with single keys.") { nodes, script, keep, page, json };
+        var command = new Command("demo", "Run a demo cluster of real daemons on this host, without root. Press keys to kill or freeze nodes, partition the network and watch the failover.") { nodes, script, keep, page, json };
         command.SetAction((parse, cancellationToken) =>
         {
             var count = parse.GetValue(nodes);
@@ -42,7 +42,7 @@ internal static class DemoCommand
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
         {
-            context.Cancel = true; // clean up first
+            context.Cancel = true; // Clean up before exiting.
             ends.Cancel();
         });
         var seed = Random.Shared.Next();
@@ -51,14 +51,14 @@ internal static class DemoCommand
         var resources = service is null ? "" : DemoService.Configuration(Path.Combine(host.ProgramFolder, "mbr"), service, host.Environment("DOTNET_ROOT"));
         var folder = await DemoFolder.CreateAsync(nodes, addresses, keep, resources);
         var isLive = host.Terminal.IsLive && !json && script is null;
-        await using var daemon = MembershipClient.Create(folder.Socket(nodes));   // of the last node, because people kill the first ones first
+        await using var daemon = MembershipClient.Create(folder.Socket(nodes));   // Use the last node, because users usually kill the first nodes first.
         using var page = hasPage ? OwnPage.Open(daemon, 0) : null;
         using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.AddressWithSecret ?? folder.Path) : json ? new JsonOutput(host.Out) : new PlainOutput(host.Out);
         await using var session = new DemoSession(nodes, program, folder, output, host.Time, seed, service);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ends.Token, session.OutputEnded);
-        await session.NoteAsync($"{nodes} daemons of {program} in {folder.Path}, seed {seed}");
-        if (service is not null) await session.NoteAsync($"the service answers at http://{service}");
-        if (page is not null) await session.NoteAsync($"the page is at {page.AddressWithSecret}");
+        await session.NoteAsync($"starting {nodes} daemons ({program}) in {folder.Path}, random seed {seed}");
+        if (service is not null) await session.NoteAsync($"demo service URL: http://{service}");
+        if (page is not null) await session.NoteAsync($"cluster web page: {page.AddressWithSecret}");
         var pageEnds = page?.RunAsync(either.Token) ?? Task.CompletedTask;
         try
         {
@@ -72,7 +72,7 @@ internal static class DemoCommand
         }
         catch (OperationCanceledException) when (ends.IsCancellationRequested && script is null)
         {
-            return ExitCode.Ok; // a demo without keys is ended by a signal
+            return ExitCode.Ok; // A signal is the normal way to stop a non-interactive demo.
         }
         finally
         {

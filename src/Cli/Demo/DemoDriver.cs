@@ -2,15 +2,15 @@ using System.Threading.Channels;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>A demo driven by keys, or by nobody: starts all nodes and the messages, then does what is asked until quit.</summary>
+/// <summary>Runs the unscripted demo: starts all nodes and the message load, then handles key presses (if there is a keyboard) until the user quits.</summary>
 internal sealed class DemoDriver(DemoSession session)
 {
-    /// <summary>How long a frozen node stays so.</summary>
+    /// <summary>How long a node stays frozen.</summary>
     private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(5);
 
     private const double LossShare = 0.2;
 
-    /// <summary>Runs until quit (or, without keys, until cancelled).</summary>
+    /// <summary>Runs until the user quits or, without keyboard input, until cancelled.</summary>
     public async Task RunAsync(ChannelReader<char>? keys, CancellationToken cancellationToken)
     {
         await session.StartAsync(session.Nodes);
@@ -28,13 +28,13 @@ internal sealed class DemoDriver(DemoSession session)
             {
                 if (meaning.Press(key) is not { } action) continue;
                 if (action is DemoAction.Quit) return;
-                await session.BeginCountAsync(); // the screen says what this key does to the service
+                await session.BeginCountAsync(); // The screen shows this key's effect on the service.
                 await DoAsync(action, cancellationToken);
             }
         }
     }
 
-    /// <summary>The smaller side of a split: 5 nodes give 3|2.</summary>
+    /// <summary>Returns the nodes of the smaller partition. For example, 5 nodes are split into 3 and 2.</summary>
     internal static IReadOnlyList<int> Minority(int nodes) => [.. Enumerable.Range(1, nodes).Skip((nodes + 2) / 2)];
 
     private Task DoAsync(DemoAction action, CancellationToken cancellationToken) => action switch
@@ -43,11 +43,11 @@ internal sealed class DemoDriver(DemoSession session)
         DemoAction.Freeze freeze => FreezeAsync(freeze.Node, cancellationToken),
         DemoAction.Split => session.SetFaultsAsync(session.Faults with { Minority = Minority(session.Nodes.Count) }, cancellationToken),
         DemoAction.OneWay when session.Nodes.Count >= 2 => session.SetFaultsAsync(session.Faults with { OneWay = (1, 2) }, cancellationToken),
-        DemoAction.OneWay => session.NoteAsync("a one-way cut needs two nodes").AsTask(),
+        DemoAction.OneWay => session.NoteAsync("a one-way link failure needs at least two nodes").AsTask(),
         DemoAction.Lose => session.SetFaultsAsync(session.Faults with { Loss = LossShare }, cancellationToken),
         DemoAction.Move => MoveAsync(cancellationToken),
         DemoAction.Heal => session.SetFaultsAsync(FaultPlan.None, cancellationToken),
-        _ => throw new System.Diagnostics.UnreachableException($"an unknown action: {action}"),
+        _ => throw new System.Diagnostics.UnreachableException($"unknown action: {action}"),
     };
 
     private async Task MoveAsync(CancellationToken cancellationToken)
@@ -55,13 +55,13 @@ internal sealed class DemoDriver(DemoSession session)
         var owner = await session.ReadAsync(picture => (int)(picture.Service?.Owner ?? 0), cancellationToken);
         var next = session.Nodes.Where(session.IsRunning).OrderBy(node => node <= owner).FirstOrDefault(node => node != owner);
         if (next != 0) await session.MoveServiceAsync(next, cancellationToken);
-        else await session.NoteAsync("no other node is running");
+        else await session.NoteAsync("cannot move the service: no other node is running");
     }
 
     private async Task FreezeAsync(int? node, CancellationToken cancellationToken)
     {
         var target = node ?? session.Nodes.LastOrDefault(session.IsRunning);
         if (target != 0 && session.IsRunning(target)) await session.FreezeAsync(target, Freeze, cancellationToken);
-        else await session.NoteAsync("no such node is running");
+        else await session.NoteAsync("cannot freeze the node: it is not running");
     }
 }

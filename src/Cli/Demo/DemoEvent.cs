@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>What the watchers of the nodes tell the demo's one owner of state.</summary>
+/// <summary>An event sent to the demo's event loop, which is the only owner of the cluster state.</summary>
 internal abstract record DemoEvent
 {
     private DemoEvent()
@@ -12,48 +12,48 @@ internal abstract record DemoEvent
     /// <summary>A daemon was started.</summary>
     public sealed record Started(int Node, int ProcessId) : DemoEvent;
 
-    /// <summary>A daemon ended. Expected: the demo ended it.</summary>
+    /// <summary>A daemon exited. <c>Expected</c> is true if the demo stopped or killed it.</summary>
     public sealed record Exited(int Node, int Code, bool Expected) : DemoEvent;
 
-    /// <summary>A node's stream of views and messages begins.</summary>
+    /// <summary>A node's stream of views and messages was opened.</summary>
     public sealed record StreamBegan(int Node) : DemoEvent;
 
-    /// <summary>A piece of a node's stream.</summary>
+    /// <summary>A batch of events arrived on a node's stream.</summary>
     public sealed record Stream(int Node, IReadOnlyList<RingEvent> Piece) : DemoEvent;
 
-    /// <summary>A node's stream ended. Why: null when its daemon ended, which is told by <see cref="Exited"/>.</summary>
+    /// <summary>A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="Exited"/> reports separately.</summary>
     public sealed record StreamEnded(int Node, string? Why) : DemoEvent;
 
-    /// <summary>A node answered, or did not (null).</summary>
+    /// <summary>A status request to a node completed. The response is null if the request timed out.</summary>
     public sealed record Status(int Node, GetStatusResponse? Answer) : DemoEvent;
 
-    /// <summary>Messages of a node got their receipts.</summary>
+    /// <summary>Receipts arrived for messages sent through a node.</summary>
     public sealed record Receipts(int Node, int Delivered, int Failed) : DemoEvent;
 
-    /// <summary>What a node knows of the resources has changed.</summary>
+    /// <summary>A node's resource table changed.</summary>
     public sealed record Resources(int Node, ResourceTable Table) : DemoEvent;
 
-    /// <summary>A question to the service ended.</summary>
+    /// <summary>A request to the demo service succeeded or failed.</summary>
     public sealed record Answered(Answer Answer) : DemoEvent;
 
-    /// <summary>Answers of the service are counted anew from here.</summary>
+    /// <summary>Resets the request statistics of the demo service.</summary>
     public sealed record CountBegins : DemoEvent;
 
     /// <summary>The injected faults changed.</summary>
     public sealed record Faults(FaultPlan Plan) : DemoEvent;
 
-    /// <summary>A node's ring thread was frozen for a while.</summary>
+    /// <summary>A node's ring thread was frozen for the given duration.</summary>
     public sealed record Frozen(int Node, TimeSpan For) : DemoEvent;
 
-    /// <summary>A line for the reader.</summary>
+    /// <summary>A line of text to show to the user.</summary>
     public sealed record Note(string Text) : DemoEvent;
 
-    /// <summary>A step of a script is over, with what users of the service heard meanwhile. Failure: null when it did what it promised.</summary>
+    /// <summary>A script step finished. Carries the request statistics for the step. <c>Failure</c> is null if the step passed.</summary>
     public sealed record StepEnded(string Title, string? Failure, AnswerCount Heard) : DemoEvent;
 
-    /// <summary>Someone waits for a condition; handled by the loop, not by the picture.</summary>
+    /// <summary>Registers a waiter for a condition. The event loop handles this event itself and does not apply it to the cluster state.</summary>
     public sealed record Waits(Waiter Waiter) : DemoEvent;
 
-    /// <summary>Time passed: waiters look at their deadlines, the screen at its ages.</summary>
+    /// <summary>A periodic timer tick that makes the event loop check the waiters and refresh the screen.</summary>
     public sealed record Tick : DemoEvent;
 }

@@ -4,13 +4,13 @@ using System.Text;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The one folder that holds everything a demo writes: configuration, key, state, sockets and logs. Gone at the end unless kept.</summary>
+/// <summary>The temporary directory for all demo files: configuration, key, state, sockets and logs. Deleted at the end unless <c>--keep</c> is given.</summary>
 internal sealed class DemoFolder : IDisposable
 {
     private const string Prefix = "membership-demo.";
     private const string KeepMark = "keep";
     private const int KeyBytes = 32;
-    private const int RootBytesMax = 46; // leaves room for the names of the sockets below it within the 107 bytes of a Unix socket address
+    private const int RootBytesMax = 46; // Keeps socket paths within the 107-byte limit of a Unix socket address.
     private readonly bool _keep;
 
     private DemoFolder(string path, bool keep)
@@ -19,17 +19,17 @@ internal sealed class DemoFolder : IDisposable
         _keep = keep;
     }
 
-    /// <summary>The folder, mode 0700.</summary>
+    /// <summary>The path of the directory, which has mode 0700.</summary>
     public string Path { get; }
 
-    /// <summary>The cluster's configuration.</summary>
+    /// <summary>The path of the cluster's configuration file.</summary>
     public string Configuration => System.IO.Path.Combine(Path, "membership.yaml");
 
-    /// <summary>Makes the folder with configuration and a fresh key, and removes what demos that were killed have left.</summary>
-    /// <param name="nodes">How many.</param>
-    /// <param name="addresses">Theirs.</param>
-    /// <param name="keep">Leave it there at the end.</param>
-    /// <param name="resources">That part of the configuration; empty: none.</param>
+    /// <summary>Creates the directory with a configuration and a new key. Also removes directories left behind by killed demos.</summary>
+    /// <param name="nodes">The number of nodes.</param>
+    /// <param name="addresses">The addresses of the nodes.</param>
+    /// <param name="keep">Whether to keep the directory after the demo ends.</param>
+    /// <param name="resources">The <c>resources</c> section of the configuration, or an empty string for none.</param>
     public static async Task<DemoFolder> CreateAsync(int nodes, DemoAddresses addresses, bool keep, string resources = "")
     {
         var root = System.IO.Path.GetTempPath();
@@ -50,16 +50,16 @@ internal sealed class DemoFolder : IDisposable
         }
     }
 
-    /// <summary>The socket of a node's daemon.</summary>
+    /// <summary>Returns the socket path of a node's daemon.</summary>
     public string Socket(int node) => System.IO.Path.Combine(Path, $"n{node}.sock");
 
-    /// <summary>The memory of a node across restarts.</summary>
+    /// <summary>Returns the directory in which a node persists its state across restarts.</summary>
     public string State(int node) => System.IO.Path.Combine(Path, $"n{node}.state");
 
-    /// <summary>Where the keeper of a node serves: its daemon's choice.</summary>
+    /// <summary>Returns the directory of a node's keeper (its resource executor). Must match the path that the daemon chooses.</summary>
     public string Keeper(int node) => System.IO.Path.Combine(State(node), "keeper");
 
-    /// <summary>The node of a keeper's directory; null when it is none of a demo.</summary>
+    /// <summary>Returns the node id for a keeper directory, or null if the directory does not belong to a demo.</summary>
     public static int? NodeOfKeeper(string directory)
     {
         var state = System.IO.Path.GetFileName(System.IO.Path.GetDirectoryName(directory)) ?? "";
@@ -67,10 +67,10 @@ internal sealed class DemoFolder : IDisposable
         return name is ['n', .. var digits] && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var node) ? node : null;
     }
 
-    /// <summary>The log of a node's daemon, all its starts.</summary>
+    /// <summary>Returns the log file of a node's daemon. The daemon appends to it across restarts.</summary>
     public string Log(int node) => System.IO.Path.Combine(Path, $"n{node}.log");
 
-    /// <summary>Removes the folder with all it holds, unless it is to be kept.</summary>
+    /// <summary>Deletes the directory and its contents, unless it is to be kept.</summary>
     public void Dispose()
     {
         if (!_keep && Directory.Exists(Path)) Directory.Delete(Path, recursive: true);
@@ -101,25 +101,25 @@ internal sealed class DemoFolder : IDisposable
         stream.Write(Encoding.UTF8.GetBytes(text));
     }
 
-    // A demo that was killed could not clean up. Its folder carries its process id; folders of other users cannot be removed and are left alone.
+    // A killed demo cannot clean up. The process id in the directory name shows whether its demo still runs. Other users' directories are skipped.
     private static async Task RemoveLeftOversAsync(string root)
     {
         foreach (var path in Directory.EnumerateDirectories(root, Prefix + "*"))
         {
             var process = System.IO.Path.GetFileName(path)[Prefix.Length..].Split('.')[0];
             if (Directory.Exists($"/proc/{process}") || File.Exists(System.IO.Path.Combine(path, KeepMark))) continue;
-            await KeptProcesses.EndAsync(path + "/", TimeProvider.System); // the kernel killed its daemons, not their keepers
+            await KeptProcesses.EndAsync(path + "/", TimeProvider.System); // The kernel killed the demo's daemons, but not their keepers.
             try
             {
                 Directory.Delete(path, recursive: true);
             }
             catch (UnauthorizedAccessException)
             {
-                continue; // another user's
+                continue; // The directory belongs to another user.
             }
             catch (DirectoryNotFoundException)
             {
-                continue; // another demo was faster
+                continue; // Another demo has already deleted it.
             }
         }
     }

@@ -1,43 +1,43 @@
 namespace Membership.Cli.Demo;
 
-/// <summary>What a key asks for.</summary>
+/// <summary>An action that the user requests with a key press in the demo.</summary>
 internal abstract record DemoAction
 {
     private DemoAction()
     {
     }
 
-    /// <summary>Kill or start a node.</summary>
+    /// <summary>Kills a running node or starts a stopped one.</summary>
     public sealed record Toggle(int Node) : DemoAction;
 
-    /// <summary>Freeze a node; null: the demo chooses a running one.</summary>
+    /// <summary>Freezes a node. If the node is null, the demo chooses a running one.</summary>
     public sealed record Freeze(int? Node) : DemoAction;
 
-    /// <summary>Split the cluster in two.</summary>
+    /// <summary>Splits the network into two partitions.</summary>
     public sealed record Split : DemoAction;
 
-    /// <summary>Cut one direction between two nodes.</summary>
+    /// <summary>Drops all packets in one direction between two nodes.</summary>
     public sealed record OneWay : DemoAction;
 
-    /// <summary>Lose a fifth of all datagrams.</summary>
+    /// <summary>Drops 20 % of all packets.</summary>
     public sealed record Lose : DemoAction;
 
-    /// <summary>Move the service to the next node.</summary>
+    /// <summary>Moves the service to the next node.</summary>
     public sealed record Move : DemoAction;
 
-    /// <summary>Remove all faults.</summary>
+    /// <summary>Removes all injected network faults.</summary>
     public sealed record Heal : DemoAction;
 
-    /// <summary>End the demo.</summary>
+    /// <summary>Ends the demo.</summary>
     public sealed record Quit : DemoAction;
 }
 
-/// <summary>Turns keys into actions; <c>f</c> waits for the digit of a node.</summary>
+/// <summary>Maps key presses to demo actions. The <c>f</c> key (freeze) is followed by a node's digit.</summary>
 internal sealed class DemoKeys(int nodes)
 {
     private bool _freezes;
 
-    /// <summary>What this key asks for, or null.</summary>
+    /// <summary>Handles a key press. Returns the requested action, or null if there is none.</summary>
     public DemoAction? Press(char key)
     {
         var node = key - '0';

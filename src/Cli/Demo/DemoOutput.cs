@@ -3,20 +3,20 @@ using System.Text.Json;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Where a demo shows what happens.</summary>
+/// <summary>Displays the events and the cluster state of a demo.</summary>
 internal interface IDemoOutput : IDisposable
 {
-    /// <summary>Something happened.</summary>
-    /// <param name="at">Since the demo began.</param>
-    /// <param name="text">What, for people.</param>
-    /// <param name="about">The same for programs.</param>
+    /// <summary>Reports one event.</summary>
+    /// <param name="at">The time since the demo started.</param>
+    /// <param name="text">The human-readable description.</param>
+    /// <param name="about">The event itself, for machine-readable output.</param>
     void Line(TimeSpan at, string text, DemoEvent about);
 
-    /// <summary>The picture may have changed.</summary>
+    /// <summary>Refreshes the output. Called whenever the cluster state may have changed.</summary>
     void Show(ClusterPicture picture);
 }
 
-/// <summary>For files, pipes and the tour: one line for each happening, and now and then the state of the order.</summary>
+/// <summary>Plain text output for files, pipes and scripted demos. Prints one line per event and, periodically, the result of the message order check.</summary>
 internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
 {
     private static readonly TimeSpan OrderPace = TimeSpan.FromSeconds(5);
@@ -38,7 +38,7 @@ internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
     private void Write(TimeSpan at, string text) => writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{at.TotalSeconds,8:0.000}  {text}"));
 }
 
-/// <summary>For programs: one JSON object a line.</summary>
+/// <summary>Machine-readable demo output with one JSON object per line.</summary>
 internal sealed class JsonOutput(TextWriter writer) : IDemoOutput
 {
     private static readonly TimeSpan StatePace = TimeSpan.FromSeconds(1);

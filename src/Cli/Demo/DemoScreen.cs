@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The live screen on a terminal: nodes, links, components, order, and what happened lately. Redrawn when something changed.</summary>
+/// <summary>The demo's live terminal screen. Shows nodes, links, partitions, the message order check and recent events, and is redrawn on changes.</summary>
 internal sealed class DemoScreen : IDemoOutput
 {
     private const string Enter = "\x1b[?1049h\x1b[?25l";
@@ -19,7 +19,7 @@ internal sealed class DemoScreen : IDemoOutput
     private TimeSpan _lastDraw = TimeSpan.MinValue;
     private string _lastLine = "";
 
-    /// <summary>Takes the terminal's other screen until disposed.</summary>
+    /// <summary>Switches the terminal to its alternate screen until this object is disposed.</summary>
     public DemoScreen(TextWriter writer, Terminal terminal, string folder)
     {
         _writer = writer;
@@ -28,7 +28,7 @@ internal sealed class DemoScreen : IDemoOutput
         _writer.Write(Enter);
     }
 
-    public void Line(TimeSpan at, string text, DemoEvent about) => _lastLine = text; // the picture keeps all of them, and Show draws the newest
+    public void Line(TimeSpan at, string text, DemoEvent about) => _lastLine = text; // The cluster state stores the log, and Refresh draws its newest entries.
 
     public void Show(ClusterPicture picture)
     {
@@ -39,29 +39,29 @@ internal sealed class DemoScreen : IDemoOutput
         _writer.Write(Home + text.ToString().ReplaceLineEndings(ClearLine + "\n") + ClearBelow);
     }
 
-    /// <summary>Gives the terminal back, and leaves the last line on it.</summary>
+    /// <summary>Restores the terminal's normal screen and prints the last log line on it.</summary>
     public void Dispose() => _writer.Write($"{Leave}{_lastLine}\n");
 
-    /// <summary>The whole screen. Where it is too high for the terminal, what happened gives way first.</summary>
+    /// <summary>Draws the whole screen. If it is too tall for the terminal, the event log is shortened first.</summary>
     internal static Screen Draw(ClusterPicture picture, Terminal terminal, string folder)
     {
         var keys = new Screen(terminal);
         keys.Line();
-        keys.Line(new Span($" 1-{picture.Nodes.Count} kill/start   f+digit or z freeze 5 s   p split   a one-way cut   l 20% loss   m move the service   h heal   q quit"));
+        keys.Line(new Span($" 1-{picture.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
 
         var screen = new Screen(terminal);
-        screen.Line(new Span($" membership demo  {picture.Nodes.Count} nodes on this machine  {folder}"));
+        screen.Line(new Span($" membership demo  {picture.Nodes.Count} nodes on this host  {folder}"));
         screen.Line(new Span(" faults: "), picture.Faults.IsNone ? new Span("none") : new Span(picture.Faults.Describe(picture.Nodes.Count), Tone.Warning));
         screen.Line();
         NodeTable(picture).WriteTo(screen);
         screen.Line();
         foreach (var component in picture.Order.Components())
             screen.Line(new Span($" {DemoText.Order(component, picture.Order)}", picture.Order.DifferenceCount > 0 ? Tone.Bad : Tone.Good));
-        screen.Line(new Span($" {DemoText.Count(picture.Order.Confirmed)} messages compared in all, {DemoText.Count(picture.Receipts)} receipts, {DemoText.Count(picture.Failed)} refused or lost with a reason"));
+        screen.Line(new Span($" total: {DemoText.Count(picture.Order.Confirmed)} messages compared between nodes, {DemoText.Count(picture.Receipts)} sends confirmed, {DemoText.Count(picture.Failed)} sends failed"));
         if (picture.Service is { } service)
         {
-            screen.Line(new Span($" http://{picture.ServiceAddress} is {DemoText.Service(service)}"));
-            screen.Line(new Span($" since the last key: {DemoText.Answers(picture.Answers.Count)}", picture.Answers.Count.Stale > 0 ? Tone.Bad : Tone.Good));
+            screen.Line(new Span($" http://{picture.ServiceAddress} is served by resource {DemoText.Service(service)}"));
+            screen.Line(new Span($" since the last key press: {DemoText.Answers(picture.Answers.Count)}", picture.Answers.Count.Stale > 0 ? Tone.Bad : Tone.Good));
         }
 
         screen.Line();
@@ -98,7 +98,7 @@ internal sealed class DemoScreen : IDemoOutput
         if (node.ProcessId is null) return new Span("stopped", Tone.Bad);
         if (node.FrozenUntil is not null) return new Span("frozen", Tone.Warning);
         if (node.View is null) return new Span("starting", Tone.Warning);
-        if (node.Status is null) return new Span("no answer", Tone.Warning);
+        if (node.Status is null) return new Span("no response", Tone.Warning);
         return node.InTransition || node.Status.RingState != "operational" ? new Span(node.Status.RingState, Tone.Warning) : new Span("member", Tone.Good);
     }
 
@@ -109,7 +109,7 @@ internal sealed class DemoScreen : IDemoOutput
         var status => new Span($"no {status.Votes}/{status.VotesExpected}", Tone.Bad),
     };
 
-    // "4 up 180 us": links of that name to all peers, and the median round trip of those that were measured.
+    // Summarizes the named link to all peers, with the median of the measured round-trip times. Example: "4 up 180 us".
     private static Span Links(NodePicture node, string name)
     {
         if (node.Status is null) return new Span("-");

@@ -7,13 +7,13 @@ using System.Text.Json;
 
 namespace Membership.Cli.Demo;
 
-/// <summary><c>mbr demo-service</c>, which no help shows: the resource of the demo, a web service that says on which node it runs.</summary>
+/// <summary><c>mbr demo-service</c> (hidden from help): the demo's resource, an HTTP service that responds with the node it runs on.</summary>
 /// <remarks>
-/// Two of them can listen on one address, and the kernel then deals the connections out between both: a second owner would not fail to start but be heard.
+/// Two instances can listen on the same address (SO_REUSEPORT), and the kernel distributes connections between them. A split brain therefore shows up in the responses instead of being hidden by a failed bind.
 /// </remarks>
 internal static class DemoService
 {
-    /// <summary>Its name in the configuration of the demo.</summary>
+    /// <summary>The name of the resource in the demo's configuration.</summary>
     public const string ResourceName = "web";
 
     private const string Verb = "demo-service";
@@ -23,10 +23,10 @@ internal static class DemoService
     private const int ReusePort = 15;    // SO_REUSEPORT
     private static readonly TimeSpan RequestLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>The part of the configuration that has the cluster run this program.</summary>
-    /// <param name="program">The file of <c>mbr</c>.</param>
-    /// <param name="address">Where the service answers.</param>
-    /// <param name="runtime">DOTNET_ROOT, which a keeper does not pass on; null: the runtime is where it is installed.</param>
+    /// <summary>Builds the <c>resources</c> section of the configuration that makes the cluster run this service.</summary>
+    /// <param name="program">The path of the <c>mbr</c> executable.</param>
+    /// <param name="address">The address on which the service listens.</param>
+    /// <param name="runtime">The value of DOTNET_ROOT, which the keeper does not pass on. Null if the runtime is in its default location.</param>
     public static string Configuration(string program, IPEndPoint address, string? runtime)
     {
         var environment = runtime is null ? "" : $", environment: {{ DOTNET_ROOT: {Quoted(runtime)} }}";
@@ -37,12 +37,12 @@ internal static class DemoService
     public static Command Create(CliHost host)
     {
         var address = new Option<string>("--address") { Required = true, HelpName = "IP:PORT" };
-        var command = new Command(Verb, "The service that mbr demo has the cluster run.") { address };
+        var command = new Command(Verb, "Run the HTTP service that mbr demo uses as its cluster resource.") { address };
         command.Hidden = true;
         command.SetAction(async (parse, cancellationToken) =>
         {
             var named = parse.GetValue(address);
-            if (!IPEndPoint.TryParse(named ?? "", out var place)) throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"--address is {named}, not IP:PORT"), ("help", "mbr demo --help"));
+            if (!IPEndPoint.TryParse(named ?? "", out var place)) throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"--address must be IP:PORT, but is {named}"), ("help", "mbr demo --help"));
             await ServeAsync(place, ServiceStart.OfHold(host.Environment(ServiceStart.HoldVariable)), host.Time, cancellationToken);
             return ExitCode.Ok;
         });
@@ -67,7 +67,7 @@ internal static class DemoService
         }
         catch (OperationCanceledException)
         {
-            listener.Close(); // no further questions; those that were taken get their answers
+            listener.Close(); // Stop accepting connections, but finish the requests already accepted.
             await Task.WhenAll(open);
         }
     }
@@ -84,7 +84,7 @@ internal static class DemoService
                 while (!request.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
                 {
                     var read = await connection.ReceiveAsync(request.AsMemory(length), limit.Token);
-                    if (read == 0) return; // gone, or no request that this service understands
+                    if (read == 0) return; // The client disconnected, or the request is not one that this service understands.
                     length += read;
                 }
 
@@ -93,11 +93,11 @@ internal static class DemoService
             }
             catch (Exception gone) when (gone is SocketException or OperationCanceledException)
             {
-                // Whoever asked does not wait any more.
+                // The client disconnected or timed out.
             }
         }
     }
 
-    // A JSON string is a YAML string.
+    // A JSON string is also a valid YAML string.
     private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 }

@@ -4,34 +4,34 @@ using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>A running demo: its nodes, the loop that owns the picture of them, and what can be done to them.</summary>
-/// <remarks>The methods that do something are called by one driver at a time: the keys, or the tour.</remarks>
+/// <summary>A running demo: its nodes, the event loop that owns the cluster state, and the operations on the nodes.</summary>
+/// <remarks>Only one driver at a time may call the operations: either the keyboard handler or a script.</remarks>
 internal sealed class DemoSession : IAsyncDisposable
 {
-    /// <summary>Messages per second of all nodes together.</summary>
+    /// <summary>The default message rate of all nodes combined, in messages per second.</summary>
     public const double DefaultPumpRate = 400;
 
     private const int EventsMax = 16_384;
     private static readonly TimeSpan TickPace = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whoever pressed Ctrl-C does not wait for daemons that leave slowly.</summary>
+    /// <summary>The time that daemons get to stop during cleanup. It is short so that Ctrl-C ends the demo promptly.</summary>
     private static readonly TimeSpan CleanUpLimit = TimeSpan.FromSeconds(1);
 
     private readonly DemoWorld _world;
     private readonly ClusterPicture _picture;
     private readonly IDemoOutput _output;
     private readonly Channel<DemoEvent> _events;
-    private readonly List<Waiter> _waiters = []; // owned by the loop
-    private readonly NodeRunner?[] _runners;     // owned by the driver
-    private readonly List<Task> _freezes = [];   // owned by the driver
+    private readonly List<Waiter> _waiters = []; // Used only by the event loop.
+    private readonly NodeRunner?[] _runners;     // Used only by the driver.
+    private readonly List<Task> _freezes = [];   // Used only by the driver.
     private readonly CancellationTokenSource _ended = new();
     private readonly CancellationTokenSource _outputEnded = new();
     private readonly Task _loop;
     private readonly Task _ticks;
     private readonly Task _asking;
 
-    /// <summary>Prepares a demo of stopped nodes; <paramref name="folder"/> is disposed with it. <paramref name="service"/>: where the cluster's resource answers, null without one.</summary>
+    /// <summary>Creates a demo with all nodes stopped and takes ownership of <paramref name="folder"/>. <paramref name="service"/> is the demo service's address, or null if there is no service.</summary>
     public DemoSession(int nodes, string program, DemoFolder folder, IDemoOutput output, TimeProvider time, int seed, IPEndPoint? service = null)
     {
         _events = Channel.CreateBounded<DemoEvent>(new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
@@ -44,28 +44,28 @@ internal sealed class DemoSession : IAsyncDisposable
         _asking = service is null ? Task.CompletedTask : new ServiceClient(service, _events.Writer, time).RunAsync(_ended.Token);
     }
 
-    /// <summary>All nodes, ascending.</summary>
+    /// <summary>All node ids in ascending order.</summary>
     public IReadOnlyList<int> Nodes => [.. Enumerable.Range(1, _world.Nodes)];
 
-    /// <summary>Where logs and sockets are.</summary>
+    /// <summary>The directory that holds the logs and sockets.</summary>
     public DemoFolder Folder => _world.Folder;
 
-    /// <summary>The faults in force.</summary>
+    /// <summary>The currently injected faults.</summary>
     public FaultPlan Faults => _world.Faults;
 
-    /// <summary>Cancelled when nothing can be shown any more; <see cref="OutputError"/> says why.</summary>
+    /// <summary>Cancelled when writing the output fails. <see cref="OutputError"/> holds the cause.</summary>
     public CancellationToken OutputEnded => _outputEnded.Token;
 
-    /// <summary>What was wrong with the output.</summary>
+    /// <summary>The error that occurred while writing the output, or null.</summary>
     public IOException? OutputError { get; private set; }
 
-    /// <summary>Is the node's daemon running?</summary>
+    /// <summary>Returns true if the node's daemon is running.</summary>
     public bool IsRunning(int node) => _runners[node] is { HasExited: false };
 
-    /// <summary>Messages per second of all nodes together; 0 = silence.</summary>
+    /// <summary>Sets the message rate of all nodes combined, in messages per second. 0 stops sending.</summary>
     public void Pump(double rate) => _world.PumpRate = rate;
 
-    /// <summary>Starts the daemons of some nodes.</summary>
+    /// <summary>Starts the daemons of the given nodes.</summary>
     public async Task StartAsync(IEnumerable<int> nodes)
     {
         foreach (var node in nodes)
@@ -79,10 +79,10 @@ internal sealed class DemoSession : IAsyncDisposable
     public async Task KillAsync(int node)
     {
         _runners[node]?.Kill();
-        await NoteAsync($"n{node}: SIGKILL");
+        await NoteAsync($"n{node}: killed with SIGKILL");
     }
 
-    /// <summary>Ends a node as a machine without power does: others hear no good-bye of it, and nothing goes on running there.</summary>
+    /// <summary>Simulates a power failure: isolates the node so that its peers get no notice, then kills its daemon, keeper and resources.</summary>
     public async Task PowerOffAsync(int node, CancellationToken cancellationToken)
     {
         await SetFaultsAsync(Faults with { Minority = [node] }, cancellationToken);
@@ -91,10 +91,10 @@ internal sealed class DemoSession : IAsyncDisposable
         await KeptProcesses.EndAsync(Folder.Keeper(node), _world.Time);
     }
 
-    /// <summary>Stops one node's daemon; returns its exit code.</summary>
+    /// <summary>Stops a node's daemon gracefully and returns its exit code.</summary>
     public async Task<int> StopAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(LeaveLimit);
 
-    /// <summary>Has the cluster move the service to a node, or (0) where it runs best.</summary>
+    /// <summary>Asks the cluster to move the service to a node. Node 0 lets the cluster choose the best node.</summary>
     public async Task MoveServiceAsync(int node, CancellationToken cancellationToken)
     {
         if (Nodes.Where(IsRunning).Select(running => _runners[running]?.Daemon).FirstOrDefault(daemon => daemon is not null) is not { } any) return;
@@ -104,21 +104,21 @@ internal sealed class DemoSession : IAsyncDisposable
         }
         catch (MembershipException refused) when (!cancellationToken.IsCancellationRequested)
         {
-            await NoteAsync($"the service was not moved: {refused.Detail}");
+            await NoteAsync($"cannot move the service: {refused.Detail}");
         }
     }
 
-    /// <summary>Counts the answers of the service anew.</summary>
+    /// <summary>Resets the request statistics of the demo service.</summary>
     public ValueTask BeginCountAsync() => _events.Writer.WriteAsync(new DemoEvent.CountBegins());
 
-    /// <summary>Kills the node if it runs, starts it if not.</summary>
+    /// <summary>Kills the node's daemon if it is running, otherwise starts it.</summary>
     public async Task ToggleAsync(int node)
     {
         if (IsRunning(node)) await KillAsync(node);
         else await StartAsync([node]);
     }
 
-    /// <summary>Puts faults in force on all running nodes, and on those that start later.</summary>
+    /// <summary>Injects the faults on all running nodes and on nodes that start later.</summary>
     public async Task SetFaultsAsync(FaultPlan plan, CancellationToken cancellationToken)
     {
         _world.Faults = plan;
@@ -126,7 +126,7 @@ internal sealed class DemoSession : IAsyncDisposable
         await Task.WhenAll(Nodes.Select(node => TellAsync(node, daemon => daemon.Faults.SetAsync(plan.Of(node, _world.Nodes), cancellationToken), cancellationToken)));
     }
 
-    /// <summary>Stops a node's ring thread for a while. Does not wait for the node's answer, which may come only when it runs again.</summary>
+    /// <summary>Pauses a node's ring thread for the given duration. Does not wait for the response, which may arrive only after the node resumes.</summary>
     public async Task FreezeAsync(int node, TimeSpan duration, CancellationToken cancellationToken)
     {
         await _events.Writer.WriteAsync(new DemoEvent.Frozen(node, duration), cancellationToken);
@@ -135,19 +135,19 @@ internal sealed class DemoSession : IAsyncDisposable
         _freezes.Add(TellAsync(node, daemon => daemon.Faults.FreezeAsync(duration, cancellationToken), cancellationToken));
     }
 
-    /// <summary>Stops all daemons cleanly and returns their exit codes by node.</summary>
+    /// <summary>Stops all daemons gracefully and returns their exit codes by node id.</summary>
     public async Task<IReadOnlyDictionary<int, int>> StopAllAsync() => await StopAllAsync(LeaveLimit);
 
-    /// <summary>Writes a line for the reader.</summary>
+    /// <summary>Shows a line of text to the user.</summary>
     public ValueTask NoteAsync(string text) => _events.Writer.WriteAsync(new DemoEvent.Note(text));
 
-    /// <summary>Says how a step of a script ended.</summary>
-    /// <param name="title">Of the step.</param>
-    /// <param name="failure">Null: it did what it promised.</param>
-    /// <param name="heard">What users of the service heard meanwhile.</param>
+    /// <summary>Reports the result of a script step.</summary>
+    /// <param name="title">The title of the step.</param>
+    /// <param name="failure">The reason why the step failed, or null if it passed.</param>
+    /// <param name="heard">The statistics for requests to the demo service during the step.</param>
     public ValueTask EndStepAsync(string title, string? failure, AnswerCount heard) => _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, heard));
 
-    /// <summary>Waits until the picture fulfils a condition; false when it did not within the limit.</summary>
+    /// <summary>Waits until the cluster state satisfies a condition. Returns false on timeout.</summary>
     public async Task<bool> WaitAsync(Func<ClusterPicture, bool> condition, TimeSpan limit, CancellationToken cancellationToken)
     {
         var waiter = new Waiter(condition);
@@ -163,14 +163,14 @@ internal sealed class DemoSession : IAsyncDisposable
         }
         finally
         {
-            waiter.Done.TrySetCanceled(CancellationToken.None); // whoever stopped waiting is forgotten by the loop
+            waiter.Done.TrySetCanceled(CancellationToken.None); // Lets the event loop remove this waiter.
         }
     }
 
-    /// <summary>Reads something from the picture, between two events.</summary>
+    /// <summary>Reads a value from the cluster state on the event loop, between two events.</summary>
     public async Task<T> ReadAsync<T>(Func<ClusterPicture, T> read, CancellationToken cancellationToken)
     {
-        T result = default!; // set by the condition below before the wait ends
+        T result = default!; // The condition below assigns this before the wait completes.
         await WaitAsync(
             picture =>
             {
@@ -182,7 +182,7 @@ internal sealed class DemoSession : IAsyncDisposable
         return result;
     }
 
-    /// <summary>Ends all daemons (cleanly where they are quick, by SIGKILL otherwise), removes the folder.</summary>
+    /// <summary>Stops all daemons, with SIGKILL if they do not stop in time, and deletes the demo directory.</summary>
     public async ValueTask DisposeAsync()
     {
         await StopAllAsync(CleanUpLimit);
@@ -193,7 +193,7 @@ internal sealed class DemoSession : IAsyncDisposable
 
         if (_world.Service is not null) await Task.WhenAll(Nodes.Select(node => KeptProcesses.EndAsync(Folder.Keeper(node), _world.Time)));
         await NoteAsync(await ReadAsync(DemoText.Summary, CancellationToken.None));
-        await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // cancelled, or the daemon is gone
+        await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // These calls were cancelled, or their daemon has exited.
         await _ended.CancelAsync();
         await _ticks;
         await _asking;
@@ -208,20 +208,20 @@ internal sealed class DemoSession : IAsyncDisposable
     private async Task<IReadOnlyDictionary<int, int>> StopAllAsync(TimeSpan limit)
     {
         var running = Nodes.Where(IsRunning).ToList();
-        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(limit))); // running ones have a runner
+        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(limit))); // Not null: every running node has a runner.
         return running.Zip(codes).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
     private async Task TellAsync(int node, Func<MembershipClient, Task> tell, CancellationToken cancellationToken)
     {
-        if (_runners[node]?.Daemon is not { } daemon) return; // told when it connects
+        if (_runners[node]?.Daemon is not { } daemon) return; // The runner applies the current faults when it connects.
         try
         {
             await tell(daemon);
         }
         catch (MembershipException error) when (!cancellationToken.IsCancellationRequested)
         {
-            await NoteAsync($"n{node} could not be told: {error.Detail}");
+            await NoteAsync($"n{node}: fault injection failed: {error.Detail}");
         }
     }
 
@@ -240,7 +240,7 @@ internal sealed class DemoSession : IAsyncDisposable
         }
     }
 
-    // When the output is gone the loop goes on, silently: whoever drives the demo ends it, and the daemons with it.
+    // After an output error the event loop continues without output, until the driver ends the demo and stops the daemons.
     private void Output(Action<IDemoOutput> write)
     {
         if (OutputError is not null) return;
@@ -259,19 +259,19 @@ internal sealed class DemoSession : IAsyncDisposable
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            await Task.Delay(TickPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // cancelled = ended
+            await Task.Delay(TickPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
             await _events.Writer.WriteAsync(new DemoEvent.Tick(), CancellationToken.None);
         }
     }
 }
 
-/// <summary>Someone who waits for the picture to be so.</summary>
+/// <summary>A pending wait for a condition on the demo's cluster state.</summary>
 internal sealed class Waiter(Func<ClusterPicture, bool> condition)
 {
-    /// <summary>Completes when the condition held; cancelled when nobody waits any more.</summary>
+    /// <summary>Completes when the condition holds. Cancelled when the caller stops waiting.</summary>
     public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Looks at the picture; true when this waiter can be forgotten.</summary>
+    /// <summary>Evaluates the condition. Returns true if this waiter is finished and can be removed.</summary>
     public bool IsDone(ClusterPicture picture)
     {
         if (Done.Task.IsCompleted) return true;
@@ -281,7 +281,7 @@ internal sealed class Waiter(Func<ClusterPicture, bool> condition)
         }
         catch (Exception error)
         {
-            return Done.TrySetException(error); // the waiter's own mistake: it, not the loop, must hear of it
+            return Done.TrySetException(error); // An exception from the condition belongs to the waiting caller, not to the event loop.
         }
     }
 }

@@ -2,34 +2,34 @@ using System.Globalization;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Does to three nodes what happens to machines, while users ask the one service of the cluster a hundred times a second, and checks that it is there and never there twice.</summary>
+/// <summary>The failover demo. Injects typical failures into three nodes while the service receives 100 requests per second, and checks that the service recovers and never runs on two nodes at once.</summary>
 internal sealed class FailoverScript(DemoSession session, TimeProvider time)
 {
-    /// <summary>Nodes it needs.</summary>
+    /// <summary>The number of nodes that the script needs.</summary>
     public const int Nodes = 3;
 
-    /// <summary>Generous, for loaded machines; how long it took is printed.</summary>
+    /// <summary>The timeout for each wait in a step. It is generous to allow for busy hosts. The actual downtime is printed.</summary>
     private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(20);
 
-    /// <summary>Freezes the owner for longer than the others take to replace it.</summary>
+    /// <summary>How long the active node is frozen. This is longer than the other nodes need for a failover.</summary>
     private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(4);
 
-    /// <summary>After each step, so that a second owner would be heard: 50 questions.</summary>
+    /// <summary>How long to keep sending requests after each step (50 requests), so that a second running instance would be detected.</summary>
     private static readonly TimeSpan Listen = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Runs all steps in order; false at the first that does not do what it promises.</summary>
+    /// <summary>Runs all steps in order. Returns false at the first step that fails.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
         (string Title, string Promise, Func<CancellationToken, Task<string?>> Act)[] steps =
         [
-            ("start", "Three daemons start. The service must answer, on one node.", StartAsync),
-            ("kill the owner's daemon", "SIGKILL. The service must stop there by itself and go on elsewhere.", KillAsync),
-            ("start it again", "The node must come back, and the service stay where it is: no answer lost.", RestartAsync),
-            ("freeze the owner's daemon", "The service must go on elsewhere. On waking the old owner must not answer.", FreezeAsync),
-            ("cut the owner off", "It cannot know that the others go on without it. It must stop the service before they start it.", CutAsync),
-            ("power off a machine that owns nothing", "Nobody who uses the service may notice: no answer lost.", PowerOffAsync),
-            ("move the service", "By hand, to another node.", MoveAsync),
-            ("stop the owner's daemon", "As mbr node stop does. The service must move before the node leaves.", StopAsync),
+            ("start the cluster", "Three daemons start. The service must respond from exactly one node, the active node.", StartAsync),
+            ("kill the active node's daemon", "After SIGKILL, the service must stop on that node automatically and fail over to another node.", KillAsync),
+            ("restart the killed daemon", "The node must rejoin. The service must stay where it is, with no failed requests.", RestartAsync),
+            ("freeze the active node's daemon", "The service must fail over. When the frozen node resumes, it must not serve requests.", FreezeAsync),
+            ("isolate the active node", "A network partition hides the failover from this node. It must stop the service before another node starts it.", CutAsync),
+            ("power off a passive node", "Clients of the service must not be affected: no request may fail.", PowerOffAsync),
+            ("move the service", "An operator moves the service to another node.", MoveAsync),
+            ("stop the active node's daemon", "A graceful shutdown, as with mbr node stop. The service must move before the node leaves.", StopAsync),
         ];
         for (var number = 1; number <= steps.Length; number++)
         {
@@ -39,7 +39,7 @@ internal sealed class FailoverScript(DemoSession session, TimeProvider time)
             var failure = await act(cancellationToken);
             await Task.Delay(Listen, time, cancellationToken);
             var count = await session.ReadAsync(picture => picture.Answers.Count, cancellationToken);
-            if (count.Stale > 0) failure = $"two nodes answered at a time{(failure is null ? "" : $", and {failure}")}";
+            if (count.Stale > 0) failure = $"split brain: two nodes served requests at the same time{(failure is null ? "" : $", and {failure}")}";
             await session.EndStepAsync(title, failure, count);
             if (failure is null) continue;
             await DescribeAsync(cancellationToken);
@@ -94,7 +94,7 @@ internal sealed class FailoverScript(DemoSession session, TimeProvider time)
         var idle = session.Nodes.Last(node => node != owner);
         await session.PowerOffAsync(idle, cancellationToken);
         int[] others = [.. session.Nodes.Where(node => node != idle)];
-        if (!await session.WaitAsync(picture => IsTogether(picture, others), StepLimit, cancellationToken)) return Late($"no view of {DemoText.Nodes(others)} with quorum");
+        if (!await session.WaitAsync(picture => IsTogether(picture, others), StepLimit, cancellationToken)) return Late($"{DemoText.Nodes(others)} did not form a view with quorum");
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
         await session.StartAsync([idle]);
         return await TogetherAsync(cancellationToken) ?? await UndisturbedAsync(owner, cancellationToken);
@@ -105,7 +105,7 @@ internal sealed class FailoverScript(DemoSession session, TimeProvider time)
         var owner = await OwnerAsync(cancellationToken);
         var target = session.Nodes.First(node => node != owner);
         await session.MoveServiceAsync(target, cancellationToken);
-        return await AnsweredElsewhereAsync(owner, cancellationToken) ?? (await OwnerAsync(cancellationToken) == target ? null : $"it did not go to n{target}");
+        return await AnsweredElsewhereAsync(owner, cancellationToken) ?? (await OwnerAsync(cancellationToken) == target ? null : $"the service did not move to n{target}");
     }
 
     private async Task<string?> StopAsync(CancellationToken cancellationToken)
@@ -115,22 +115,22 @@ internal sealed class FailoverScript(DemoSession session, TimeProvider time)
         var moved = await session.WaitAsync(picture => picture[owner].ProcessId is null || (picture.Service is { Owner: > 0 } service && service.Owner != owner), StepLimit, cancellationToken);
         var isThere = await session.ReadAsync(picture => picture[owner].ProcessId is not null, cancellationToken);
         var code = await stopping;
-        if (!moved || !isThere) return $"n{owner} left before the service had another owner";
-        return code == 0 ? await AnsweredElsewhereAsync(owner, cancellationToken) : $"n{owner} ended with exit code {code}";
+        if (!moved || !isThere) return $"n{owner} left the cluster before the service had moved to another node";
+        return code == 0 ? await AnsweredElsewhereAsync(owner, cancellationToken) : $"n{owner} exited with exit code {code}";
     }
 
-    /// <summary>Waits until another node than this one answers, and the cluster says so too.</summary>
+    /// <summary>Waits until the service responds from a node other than <paramref name="former"/> and the cluster reports it running there. Returns the failure text on timeout, otherwise null.</summary>
     private async Task<string?> AnsweredElsewhereAsync(int former, CancellationToken cancellationToken)
     {
         var answers = await session.WaitAsync(
             picture => picture.Answers.Owner is { } owner && owner.Node != former && picture.Service is { State: V1.ResourceState.Running } service && service.Owner == owner.Node,
             StepLimit,
             cancellationToken);
-        return answers ? null : Late(former == 0 ? "the service does not answer" : $"no other node than n{former} answers");
+        return answers ? null : Late(former == 0 ? "the service did not respond" : $"the service did not fail over from n{former} to another node");
     }
 
     private async Task<string?> TogetherAsync(CancellationToken cancellationToken) =>
-        await session.WaitAsync(picture => IsTogether(picture, session.Nodes), StepLimit, cancellationToken) ? null : Late("no view of all three with quorum");
+        await session.WaitAsync(picture => IsTogether(picture, session.Nodes), StepLimit, cancellationToken) ? null : Late("the three nodes did not form one view with quorum");
 
     private static bool IsTogether(ClusterPicture picture, IReadOnlyList<int> nodes) =>
         picture.IsOneView(nodes) && nodes.All(node => picture[node] is { Status.Quorate: true, Resources: not null });
@@ -139,19 +139,19 @@ internal sealed class FailoverScript(DemoSession session, TimeProvider time)
     {
         await Task.Delay(Listen, time, cancellationToken);
         var (now, lost) = await session.ReadAsync(picture => (picture.Answers.Owner?.Node, picture.Answers.Count.Lost), cancellationToken);
-        if (now != owner) return $"the service went from n{owner} to n{now}";
-        return lost == 0 ? null : $"{lost} answers were lost";
+        if (now != owner) return $"the service moved unexpectedly from n{owner} to n{now}";
+        return lost == 0 ? null : $"{lost} requests failed";
     }
 
     private async Task<int> OwnerAsync(CancellationToken cancellationToken) =>
-        await session.ReadAsync(picture => picture.Answers.Owner?.Node ?? throw new InvalidOperationException("the first step waits for an owner"), cancellationToken);
+        await session.ReadAsync(picture => picture.Answers.Owner?.Node ?? throw new InvalidOperationException("the service has no active node, although the first step waits for one"), cancellationToken);
 
     private async Task DescribeAsync(CancellationToken cancellationToken)
     {
         var lines = await session.ReadAsync(
             picture => picture.Nodes.Select(node =>
-                $"     n{node.Id}: process {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {DemoText.Nodes(node.Members)}, " +
-                $"quorum: {node.Status?.QuorumReason ?? "no answer"}, {string.Join(", ", node.Resources?.Resources.Select(DemoText.Service) ?? ["resources unknown"])}").ToList(),
+                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {DemoText.Nodes(node.Members)}, " +
+                $"quorum: {node.Status?.QuorumReason ?? "no response"}, {string.Join(", ", node.Resources?.Resources.Select(DemoText.Service) ?? ["resources unknown"])}").ToList(),
             cancellationToken);
         foreach (var line in lines) await session.NoteAsync(line);
     }

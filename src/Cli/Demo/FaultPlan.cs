@@ -2,19 +2,19 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The faults of the whole cluster at one time, and what each node's test transport must do for them.</summary>
-/// <param name="Minority">Nodes cut off from all others; empty: no split.</param>
-/// <param name="OneWay">The first hears nothing of the second, which still hears the first; null: no one-way cut.</param>
-/// <param name="Loss">Share of datagrams every node drops on arrival, 0 to 1.</param>
+/// <summary>The network faults injected into the whole cluster, and their translation into rules for each node's fault-injecting transport.</summary>
+/// <param name="Minority">The nodes that are partitioned from all others. Empty if there is no partition.</param>
+/// <param name="OneWay">A one-way link failure: the first node receives nothing from the second, but the reverse direction works. Null if there is none.</param>
+/// <param name="Loss">The fraction of incoming packets that every node drops, 0 to 1.</param>
 internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unheard)? OneWay, double Loss)
 {
-    /// <summary>Nothing is wrong.</summary>
+    /// <summary>A plan without faults.</summary>
     public static FaultPlan None { get; } = new([], null, 0);
 
-    /// <summary>Is anything wrong?</summary>
+    /// <summary>Whether the plan contains no faults.</summary>
     public bool IsNone => Minority.Count == 0 && OneWay is null && Loss == 0;
 
-    /// <summary>The rules for one node of a cluster of <paramref name="nodes"/>.</summary>
+    /// <summary>Returns the fault rules for one node in a cluster of <paramref name="nodes"/> nodes.</summary>
     public IReadOnlyList<Fault> Of(int node, int nodes)
     {
         var faults = new List<Fault>();
@@ -28,18 +28,18 @@ internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unh
         return faults;
     }
 
-    /// <summary>In words, for the screen.</summary>
+    /// <summary>Describes the faults for display.</summary>
     public string Describe(int nodes)
     {
         var parts = new List<string>();
         if (Minority.Count > 0)
         {
             var others = Enumerable.Range(1, nodes).Except(Minority);
-            parts.Add($"split {DemoText.Nodes(others)} | {DemoText.Nodes(Minority)}");
+            parts.Add($"network partition {DemoText.Nodes(others)} | {DemoText.Nodes(Minority)}");
         }
 
-        if (OneWay is { } cut) parts.Add($"n{cut.Deaf} does not hear n{cut.Unheard}");
-        if (Loss > 0) parts.Add($"{Loss:P0} loss everywhere");
+        if (OneWay is { } cut) parts.Add($"n{cut.Deaf} cannot receive from n{cut.Unheard}");
+        if (Loss > 0) parts.Add($"{Loss:P0} packet loss on all nodes");
         return parts.Count == 0 ? "none" : string.Join(", ", parts);
     }
 

@@ -5,15 +5,15 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The keeper of a node and all that it started. They outlive the node's daemon by design, and each other, so the demo ends them itself.</summary>
+/// <summary>Kills a node's keeper (its resource executor) and the processes it started. By design they outlive the daemon and each other, so the demo must kill them explicitly.</summary>
 internal static class KeptProcesses
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
-    /// <summary>SIGKILL to each until none is left. The daemon has ended before, or it would start a new keeper.</summary>
-    /// <param name="keeper">The keeper's directory, or one that holds those of several.</param>
-    /// <param name="time">Paces and limits it.</param>
+    /// <summary>Sends SIGKILL to these processes until none is left or the timeout expires. The daemon must have exited first, or it would start a new keeper.</summary>
+    /// <param name="keeper">The keeper's directory, or a parent directory of several keepers.</param>
+    /// <param name="time">The clock for the poll interval and the timeout.</param>
     public static async Task EndAsync(string keeper, TimeProvider time)
     {
         var began = time.GetTimestamp();
@@ -24,7 +24,7 @@ internal static class KeptProcesses
         }
     }
 
-    /// <summary>Keepers that were told to serve there, and the processes they have marked as their own.</summary>
+    /// <summary>Finds the keepers that were started with this directory, and the processes that they have marked as theirs.</summary>
     private static List<int> Find(string keeper)
     {
         var served = Encoding.UTF8.GetBytes($"--dir\0{keeper}");
@@ -41,7 +41,7 @@ internal static class KeptProcesses
         }
         catch (Exception gone) when (gone is ArgumentException or InvalidOperationException or Win32Exception)
         {
-            // It ended meanwhile; whatever is left is looked for again.
+            // The process has already exited. The next pass finds any that remain.
         }
     }
 }

@@ -1,16 +1,16 @@
 namespace Membership.Cli.Demo;
 
-/// <summary>Decides what one node sends when: random payloads at a steady mean rate, a few at a time.</summary>
+/// <summary>Generates the demo's message load for one node: small batches of random payloads at a steady average rate.</summary>
 internal sealed class MessagePump(TimeProvider time, Random random)
 {
-    /// <summary>How often messages are handed over.</summary>
+    /// <summary>The interval between batches.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
 
     private const int PayloadBytesMax = 200;
     private const int BatchMax = 200;
     private double _owed;
 
-    /// <summary>Waits one pace and returns the payloads due at a rate of messages per second.</summary>
+    /// <summary>Waits one interval and returns the payloads that are due at <paramref name="rate"/> messages per second.</summary>
     public async Task<IReadOnlyList<byte[]>> NextAsync(double rate, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();

@@ -4,13 +4,13 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>One start of one node: its process, and the three loops that watch it and send through it while it lives.</summary>
+/// <summary>One run of a demo node's daemon: the process, and the loops that monitor it and send messages through it while it runs.</summary>
 internal sealed class NodeRunner : IAsyncDisposable
 {
     private static readonly TimeSpan ConnectPace = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan StatusPace = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A healthy daemon answers within milliseconds; a frozen one not at all.</summary>
+    /// <summary>The timeout for calls to the daemon. A healthy daemon responds within milliseconds, and a frozen one does not respond at all.</summary>
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
 
     private readonly int _node;
@@ -29,7 +29,7 @@ internal sealed class NodeRunner : IAsyncDisposable
         _work = RunAsync();
     }
 
-    /// <summary>Starts the node's daemon and begins to watch it.</summary>
+    /// <summary>Starts the node's daemon and begins monitoring it.</summary>
     public static async Task<NodeRunner> StartAsync(int node, DemoWorld world)
     {
         var folder = world.Folder;
@@ -41,27 +41,27 @@ internal sealed class NodeRunner : IAsyncDisposable
         return new NodeRunner(node, world, process);
     }
 
-    /// <summary>Completes with the exit code when the daemon has ended (128 + signal when killed).</summary>
+    /// <summary>Waits for the daemon to exit and returns its exit code (128 plus the signal number if it was killed).</summary>
     public async Task<int> ExitAsync(CancellationToken cancellationToken)
     {
         await _process.WaitForExitAsync(cancellationToken);
         return _process.ExitCode;
     }
 
-    /// <summary>Has the daemon ended?</summary>
+    /// <summary>Whether the daemon process has exited.</summary>
     public bool HasExited => _process.HasExited;
 
-    /// <summary>The way to the daemon while it answers.</summary>
+    /// <summary>The client connected to the daemon, or null while there is no connection.</summary>
     public MembershipClient? Daemon => _daemon;
 
-    /// <summary>SIGKILL.</summary>
+    /// <summary>Kills the daemon with SIGKILL.</summary>
     public void Kill()
     {
         _endExpected = true;
         _process.Kill();
     }
 
-    /// <summary>Asks it to leave, as <c>mbr node stop</c> does, or by SIGTERM where it does not answer; then SIGKILL after the limit. Returns the exit code.</summary>
+    /// <summary>Asks the daemon to leave the cluster, as <c>mbr node stop</c> does, or sends SIGTERM if it does not respond. Sends SIGKILL after the timeout. Returns the exit code.</summary>
     public async Task<int> StopAsync(TimeSpan limit)
     {
         _endExpected = true;
@@ -78,7 +78,7 @@ internal sealed class NodeRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Below no service manager a SIGTERM may be one of a restart: what runs would go on for a while.</summary>
+    /// <summary>Sends a leave request. This is preferred to SIGTERM: without a service manager the daemon must assume that SIGTERM may be a restart, and its resources would keep running for a while.</summary>
     private async Task<bool> TryLeaveAsync()
     {
         if (_daemon is not { } daemon) return false;
@@ -93,7 +93,7 @@ internal sealed class NodeRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the process if it still runs, and waits for the loops.</summary>
+    /// <summary>Kills the process if it is still running, and waits for the monitoring loops to finish.</summary>
     public async ValueTask DisposeAsync()
     {
         if (!_process.HasExited) Kill();
@@ -111,7 +111,7 @@ internal sealed class NodeRunner : IAsyncDisposable
         await _world.Events.WriteAsync(new DemoEvent.Exited(_node, code, _endExpected));
     }
 
-    // Connects as soon as the daemon listens, and again whenever the connection breaks while the process lives.
+    // Connects as soon as the daemon listens, and reconnects whenever the connection breaks while the process is running.
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -129,7 +129,7 @@ internal sealed class NodeRunner : IAsyncDisposable
                 await _world.Events.WriteAsync(new DemoEvent.StreamEnded(_node, null), CancellationToken.None);
             }
 
-            await Task.Delay(ConnectPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // cancelled = ended
+            await Task.Delay(ConnectPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class NodeRunner : IAsyncDisposable
             if (_world.Service is not null) loops.Add(WatchResourcesAsync(daemon, broken.Token));
             var first = await Task.WhenAny(loops);
             await broken.CancelAsync();
-            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the first one tells why
+            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The loop that ended first reports the cause below.
             await first;
         }
         finally
@@ -167,7 +167,7 @@ internal sealed class NodeRunner : IAsyncDisposable
         }
         catch (MembershipException) when (!cancellationToken.IsCancellationRequested)
         {
-            return false; // not listening yet: the caller asks again until the process ends
+            return false; // The daemon is not listening yet. The caller retries until the process exits.
         }
     }
 
@@ -195,7 +195,7 @@ internal sealed class NodeRunner : IAsyncDisposable
             }
             catch (MembershipException error) when (error.Reason is MembershipReason.TimedOut)
             {
-                // frozen or overloaded: the picture shows that there was no answer
+                // The daemon is frozen or overloaded. The null status is displayed as "no response".
             }
 
             await _world.Events.WriteAsync(new DemoEvent.Status(_node, answer), cancellationToken);

@@ -1,18 +1,18 @@
 namespace Membership.Cli.Demo;
 
-/// <summary>Compares what several nodes deliver, message by message, and says whether all of them saw one order.</summary>
+/// <summary>Compares the deliveries of several nodes message by message to verify that they all see the same total order.</summary>
 /// <remarks>
-/// Nodes in different components have different histories, so messages are compared per view as delivered in: two nodes that share a
-/// view must deliver the same messages in it, and two that go from one view to the same next view must have delivered the same set in the
-/// first. A node whose stream begins in the middle of a view is placed by the first of its messages that others delivered too.
-/// Single-threaded.
+/// Nodes in different partitions have different histories, so messages are compared within the view in which they were delivered.
+/// Two nodes that share a view must deliver the same messages in it. Two nodes that move from one view to the same next view must have delivered the same set in the first.
+/// If a node's stream starts in the middle of a view, its position is determined by its first message that another node also delivered.
+/// This class is not thread-safe.
 /// </remarks>
 internal sealed class OrderBook
 {
-    /// <summary>Deliveries of one node that wait for the others to reach them.</summary>
+    /// <summary>The maximum number of one node's deliveries that are buffered until the other nodes catch up.</summary>
     private const int WaitingMax = 100_000;
 
-    /// <summary>Differences kept word for word; more are counted.</summary>
+    /// <summary>The maximum number of differences whose description is kept. Further differences are only counted.</summary>
     private const int DifferencesMax = 20;
 
     private readonly Dictionary<string, OrderLedger> _ledgers = [];
@@ -20,37 +20,37 @@ internal sealed class OrderBook
     private readonly List<string> _differences = [];
     private long _confirmedInClosedViews;
 
-    /// <summary>What was delivered differently; empty while the order is one.</summary>
+    /// <summary>Descriptions of the differences between the nodes' deliveries. Empty while all nodes agree.</summary>
     public IReadOnlyList<string> Differences => _differences;
 
-    /// <summary>How many differences there were, the ones not kept included.</summary>
+    /// <summary>The total number of differences, including those whose description was not kept.</summary>
     public long DifferenceCount { get; private set; }
 
-    /// <summary>Messages delivered by at least two nodes, all views together.</summary>
+    /// <summary>The number of messages delivered by at least two nodes, summed over all views.</summary>
     public long Confirmed => _confirmedInClosedViews + _ledgers.Values.Sum(ledger => ledger.Confirmed);
 
-    /// <summary>A node's stream begins, somewhere in its present view.</summary>
+    /// <summary>Starts tracking a node's stream, which can begin anywhere in the node's current view.</summary>
     public void Begin(int node)
     {
         End(node);
         _readers[node] = new Reader(node);
     }
 
-    /// <summary>A node's stream has ended (it was killed, or cut off).</summary>
+    /// <summary>Stops tracking a node whose stream has ended because it was killed or disconnected.</summary>
     public void End(int node)
     {
         _readers.Remove(node);
         ForgetUnread();
     }
 
-    /// <summary>A view in a node's stream. The first one of a stream is the view it begins in.</summary>
+    /// <summary>Records a view from a node's stream. The first view of a stream is the one in which the stream starts.</summary>
     public void EnterView(int node, string view)
     {
         var reader = _readers[node];
         var left = reader.Ledger;
         if (left is not null && reader.Next is { } count && !left.Leave(view, count))
         {
-            Differ($"n{node} went from view {left.View} to {view} after {count} messages, another node after a different set");
+            Differ($"n{node} moved from view {left.View} to {view} after {count} messages, but another node had delivered a different set");
         }
 
         if (!_ledgers.TryGetValue(view, out var ledger)) _ledgers[view] = ledger = new OrderLedger(view);
@@ -61,7 +61,7 @@ internal sealed class OrderBook
         ForgetUnread();
     }
 
-    /// <summary>A message in a node's stream.</summary>
+    /// <summary>Records a message from a node's stream and compares it with the other nodes' deliveries.</summary>
     public void Deliver(int node, in Delivered message)
     {
         var reader = _readers[node];
@@ -76,11 +76,11 @@ internal sealed class OrderBook
         if (grown) PlaceWaiting(ledger);
     }
 
-    /// <summary>The present state of every view some node is in, the largest first.</summary>
+    /// <summary>Returns the comparison state of every view that currently has a node in it, largest first.</summary>
     public IReadOnlyList<ComponentOrder> Components() =>
         [.. _readers.Values
             .Where(reader => reader.Ledger is not null)
-            .GroupBy(reader => reader.Ledger!) // filtered on the line above
+            .GroupBy(reader => reader.Ledger!) // Not null: filtered on the previous line.
             .Select(group => Describe(group.Key, [.. group]))
             .OrderByDescending(component => component.Nodes.Count)
             .ThenBy(component => component.Nodes[0])];
@@ -88,7 +88,7 @@ internal sealed class OrderBook
     private static ComponentOrder Describe(OrderLedger ledger, List<Reader> readers)
     {
         var placed = readers.Where(reader => reader.Next is not null).ToList();
-        var common = placed.Count == 0 ? 0 : placed.Min(reader => reader.Next!.Value); // placed ones only
+        var common = placed.Count == 0 ? 0 : placed.Min(reader => reader.Next!.Value); // Not null: only readers with a known position are included.
         var hash = ledger.Keeps(common) ? ledger.HashAt(common) : 0;
         return new ComponentOrder(ledger.View, [.. readers.Select(reader => reader.Node)], placed.Count, common, hash);
     }
@@ -104,7 +104,7 @@ internal sealed class OrderBook
 
         if (!ledger.Confirm(ordinal, message))
         {
-            Differ($"message {ordinal} of view {ledger.View}: n{reader.Node} delivered {message}, another node {ledger.MessageAt(ordinal)}");
+            Differ($"message {ordinal} of view {ledger.View}: n{reader.Node} delivered {message}, but another node delivered {ledger.MessageAt(ordinal)}");
         }
 
         return false;
@@ -123,7 +123,7 @@ internal sealed class OrderBook
         switch (standing)
         {
             case Standing.Before:
-                return false; // from before the comparison began
+                return false; // The message precedes the start of the comparison.
             case Standing.Here:
                 return Follow(reader, ledger, ordinal, message);
             case Standing.After:
@@ -131,7 +131,7 @@ internal sealed class OrderBook
                 else Differ($"n{reader.Node} is {WaitingMax} messages ahead of all other nodes in view {ledger.View}");
                 return false;
             default:
-                Differ($"n{reader.Node} delivered {message} in view {ledger.View}, which other nodes passed without it");
+                Differ($"n{reader.Node} delivered {message} in view {ledger.View}, but other nodes skipped that message");
                 return false;
         }
     }
@@ -152,7 +152,7 @@ internal sealed class OrderBook
         }
     }
 
-    // A view nobody is in any more still has to compare nodes that leave it late, so it is kept while any reader is in it or in its past.
+    // Logs of past views are needed to check nodes that lag behind. Those without a reader are removed only when there are too many.
     private void ForgetUnread()
     {
         if (_ledgers.Count <= LedgersMax) return;
@@ -163,7 +163,7 @@ internal sealed class OrderBook
         }
     }
 
-    /// <summary>Views kept after the last node left them, so that one that lags can still be compared.</summary>
+    /// <summary>The number of view logs above which unused ones are removed. Old logs are kept so that a lagging node can still be checked.</summary>
     private const int LedgersMax = 64;
 
     private void Differ(string what)
@@ -178,20 +178,20 @@ internal sealed class OrderBook
 
         public OrderLedger? Ledger { get; set; }
 
-        /// <summary>Ordinal of its next message; null until its place is known.</summary>
+        /// <summary>The ordinal of the node's next message in the view, or null until its position is known.</summary>
         public long? Next { get; set; }
 
-        /// <summary>It saw the view being installed, so its first message is the first of the view.</summary>
+        /// <summary>Whether the node's stream included the installation of the view, so that its first message is the view's first message.</summary>
         public bool IsFromStart { get; set; }
 
         public Queue<Delivered> Waiting { get; } = [];
     }
 }
 
-/// <summary>The nodes that share one view, and how far they agree.</summary>
-/// <param name="View">The view.</param>
-/// <param name="Nodes">The nodes in it, ascending.</param>
-/// <param name="Placed">How many of them have a known place in the order.</param>
-/// <param name="Common">Messages of this view that all placed nodes have delivered.</param>
-/// <param name="Hash">Running hash over exactly those.</param>
+/// <summary>The nodes that share one view, and how far their deliveries have been verified to match.</summary>
+/// <param name="View">The id of the view.</param>
+/// <param name="Nodes">The nodes in the view, in ascending order.</param>
+/// <param name="Placed">The number of those nodes whose position in the total order is known.</param>
+/// <param name="Common">The number of messages in this view that all nodes with a known position have delivered.</param>
+/// <param name="Hash">The running hash over those messages.</param>
 internal sealed record ComponentOrder(string View, IReadOnlyList<int> Nodes, int Placed, long Common, ulong Hash);

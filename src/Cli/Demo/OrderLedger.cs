@@ -3,42 +3,42 @@ using System.Security.Cryptography;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>What identifies one delivery: its place in the order, and what stood there.</summary>
-/// <param name="Seq">Frame of the ring.</param>
-/// <param name="Index">Place in the frame.</param>
-/// <param name="Sender">Node that sent it.</param>
-/// <param name="Counter">The sender's own count.</param>
-/// <param name="Payload">First 8 bytes of the SHA-256 of the payload.</param>
+/// <summary>Identifies one delivered message by its position in the total order and its content.</summary>
+/// <param name="Seq">The sequence number of the ring frame.</param>
+/// <param name="Index">The index of the message within the frame.</param>
+/// <param name="Sender">The node that sent the message.</param>
+/// <param name="Counter">The sender's own message counter.</param>
+/// <param name="Payload">The first 8 bytes of the payload's SHA-256 digest.</param>
 internal readonly record struct Delivered(ulong Seq, uint Index, uint Sender, ulong Counter, ulong Payload) : IComparable<Delivered>
 {
-    /// <summary>By place in the order alone.</summary>
+    /// <summary>Compares two messages by their position in the total order only.</summary>
     public int CompareTo(Delivered other) => (Seq, Index).CompareTo((other.Seq, other.Index));
 }
 
-/// <summary>The one order of the messages of one view, as told by whichever node delivered each of them first.</summary>
-/// <remarks>Ordinals count the messages of the view from 0. The hash runs over every message up to an ordinal, so two equal hashes at one ordinal mean one history.</remarks>
+/// <summary>The reference order of the messages in one view. Each entry comes from the first node that delivered the message.</summary>
+/// <remarks>Ordinals number the messages of the view from 0. Each hash covers all messages up to its ordinal, so equal hashes at the same ordinal mean identical histories.</remarks>
 internal sealed class OrderLedger(string view)
 {
-    /// <summary>Entries kept for nodes that are behind; a node further behind is placed anew.</summary>
+    /// <summary>The number of entries retained for lagging nodes. A node that lags further must have its position determined again.</summary>
     public const int EntriesMax = 200_000;
 
     private readonly List<Entry> _entries = [];
     private readonly Dictionary<string, (long Count, ulong Hash)> _exits = [];
     private long _first;
 
-    /// <summary>The view whose messages these are.</summary>
+    /// <summary>The id of the view that these messages belong to.</summary>
     public string View { get; } = view;
 
-    /// <summary>True when entry 0 is known to be the first message of the view, not only the first one seen.</summary>
+    /// <summary>True if entry 0 is known to be the first message of the view, rather than just the first one observed.</summary>
     public bool StartsAtViewStart { get; private set; }
 
-    /// <summary>Ordinal the next new message gets.</summary>
+    /// <summary>The ordinal that the next appended message will get.</summary>
     public long End => _first + _entries.Count;
 
-    /// <summary>Messages that at least two nodes delivered.</summary>
+    /// <summary>The number of messages that at least two nodes have delivered.</summary>
     public long Confirmed { get; private set; }
 
-    /// <summary>Adds a message that no node had delivered here before.</summary>
+    /// <summary>Appends a message that no node has delivered in this view before.</summary>
     public void Append(in Delivered message, bool isFirstOfView)
     {
         if (End == 0) StartsAtViewStart = isFirstOfView;
@@ -48,7 +48,7 @@ internal sealed class OrderLedger(string view)
         _first += EntriesMax;
     }
 
-    /// <summary>A further node delivered this at <paramref name="ordinal"/>; false when something else stands there.</summary>
+    /// <summary>Records that another node delivered this message at <paramref name="ordinal"/>. Returns false if the log has a different message there.</summary>
     public bool Confirm(long ordinal, in Delivered message)
     {
         var at = (int)(ordinal - _first);
@@ -58,16 +58,16 @@ internal sealed class OrderLedger(string view)
         return true;
     }
 
-    /// <summary>Are the entries from this ordinal on still kept?</summary>
+    /// <summary>Returns true if the entries from this ordinal onward are still retained.</summary>
     public bool Keeps(long ordinal) => ordinal >= _first;
 
-    /// <summary>What stands at an ordinal.</summary>
+    /// <summary>Returns the message at an ordinal.</summary>
     public Delivered MessageAt(long ordinal) => _entries[(int)(ordinal - _first)].Message;
 
-    /// <summary>Hash over the first <paramref name="count"/> messages.</summary>
+    /// <summary>Returns the hash over the first <paramref name="count"/> messages.</summary>
     public ulong HashAt(long count) => count <= _first ? 0 : _entries[(int)(count - _first - 1)].Hash;
 
-    /// <summary>Where a message stands by its place in the order: before the first kept entry, at an ordinal, after the last, or nowhere although later ones are there.</summary>
+    /// <summary>Looks up a message by its position in the total order. The message can be before the retained entries, at an ordinal, after the last entry, or missing between two entries.</summary>
     public (Standing Standing, long Ordinal) Find(in Delivered message)
     {
         if (_entries.Count == 0 || message.CompareTo(_entries[^1].Message) > 0) return (Standing.After, End);
@@ -84,7 +84,7 @@ internal sealed class OrderLedger(string view)
         return _entries[low].Message.CompareTo(message) == 0 ? (Standing.Here, _first + low) : (Standing.Missing, 0);
     }
 
-    /// <summary>A node leaves this view for <paramref name="next"/> after <paramref name="count"/> messages; false when another that took the same way had delivered another set.</summary>
+    /// <summary>Records that a node moved to the view <paramref name="next"/> after <paramref name="count"/> messages. Returns false if another node made the same transition with a different set of messages.</summary>
     public bool Leave(string next, long count)
     {
         var exit = (count, HashAt(count));
@@ -108,18 +108,18 @@ internal sealed class OrderLedger(string view)
     private readonly record struct Entry(Delivered Message, ulong Hash, int Seen);
 }
 
-/// <summary>Where a message stands relative to what a ledger holds.</summary>
+/// <summary>The position of a message relative to the entries of a view's delivery log.</summary>
 internal enum Standing
 {
-    /// <summary>Before everything the ledger knows.</summary>
+    /// <summary>The message precedes all retained entries.</summary>
     Before,
 
-    /// <summary>At a known ordinal.</summary>
+    /// <summary>The message is in the log at a known ordinal.</summary>
     Here,
 
-    /// <summary>After everything the ledger knows.</summary>
+    /// <summary>The message follows all entries.</summary>
     After,
 
-    /// <summary>Between two neighbours of the ledger: nobody else delivered it.</summary>
+    /// <summary>The message falls between two adjacent entries, so no other node delivered it.</summary>
     Missing,
 }

@@ -6,7 +6,7 @@ using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Asks the service again and again, over a new connection each time, as many users would: no question waits for the one before it.</summary>
+/// <summary>Sends requests to the demo service at a fixed rate, as many independent users would. Each request uses a new connection and does not wait for the previous one.</summary>
 internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent> events, TimeProvider time)
 {
     private const int OpenMax = 400;
@@ -15,7 +15,7 @@ internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly byte[] Request = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: demo\r\n\r\n");
 
-    /// <summary>Asks until cancelled.</summary>
+    /// <summary>Sends requests until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var open = new List<Task>();
@@ -31,7 +31,7 @@ internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent>
         }
         catch (OperationCanceledException)
         {
-            await Task.WhenAll(open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // cancelled too
+            await Task.WhenAll(open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The pending requests are cancelled as well.
         }
     }
 
@@ -39,7 +39,7 @@ internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent>
     {
         var asked = time.GetTimestamp();
         var by = await AnswerAsync(cancellationToken);
-        cancellationToken.ThrowIfCancellationRequested(); // then nobody knows whether an answer would have come
+        cancellationToken.ThrowIfCancellationRequested(); // A cancelled request has an unknown outcome and must not count as failed.
         await events.WriteAsync(new DemoEvent.Answered(new Answer(asked, time.GetTimestamp(), by)), cancellationToken);
     }
 

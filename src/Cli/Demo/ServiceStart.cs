@@ -2,25 +2,25 @@ using System.Globalization;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>One start of the demo's service, as it names itself in each answer.</summary>
-/// <param name="Node">Where.</param>
-/// <param name="Hold">The keeper's name for the start; no two are alike.</param>
+/// <summary>Identifies one running instance of the demo service. Every response contains this identity.</summary>
+/// <param name="Node">The node on which the instance runs.</param>
+/// <param name="Hold">The unique id that the keeper assigned to this start of the resource.</param>
 internal sealed record ServiceStart(int Node, string Hold)
 {
-    /// <summary>By this variable a keeper knows what it has started: <c>HOLD@DIRECTORY</c>, the keeper's own directory.</summary>
+    /// <summary>The environment variable with which a keeper marks the processes it starts. Its value is <c>HOLD@DIRECTORY</c>: the instance id and the keeper's directory.</summary>
     public const string HoldVariable = "MEMBERSHIP_HOLD";
 
-    /// <summary>As <see cref="TryParse"/> reads it.</summary>
+    /// <summary>The identity in the text format that <see cref="TryParse"/> reads.</summary>
     public string Text => string.Create(CultureInfo.InvariantCulture, $"n{Node} {Hold}");
 
-    /// <summary>What a program that a keeper has started knows of itself; node 0 when it was started by somebody else.</summary>
+    /// <summary>Derives the identity from the value of <see cref="HoldVariable"/>. The node is 0 if no demo keeper started the process.</summary>
     public static ServiceStart OfHold(string? variable)
     {
         var parts = (variable ?? "").Split('@', 2);
         return parts.Length == 2 && DemoFolder.NodeOfKeeper(parts[1]) is { } node ? new ServiceStart(node, parts[0]) : new ServiceStart(0, "-");
     }
 
-    /// <summary>Reads an answer.</summary>
+    /// <summary>Parses a response body. Returns null if it is malformed.</summary>
     public static ServiceStart? TryParse(string text) =>
         text.Split(' ') is [['n', .. var node], var hold] && int.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? new ServiceStart(number, hold) : null;
 }

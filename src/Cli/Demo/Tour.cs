@@ -2,33 +2,33 @@ using System.Globalization;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The guided tour: does one thing after another to the cluster, says what should happen, and checks that it did.</summary>
+/// <summary>The guided tour. Each step announces the expected behaviour, applies an action or fault to the cluster, and checks the result.</summary>
 internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan pause)
 {
     private const int MessagesPerStep = 500;
     private const double LossShare = 0.2;
 
-    /// <summary>Generous: the tour proves that it happens, benchmarks measure how fast. Loaded machines take the tour too.</summary>
+    /// <summary>The timeout for each wait in a step. It is generous because the tour checks correctness, not speed, and must also pass on busy hosts.</summary>
     private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SettledFor = TimeSpan.FromSeconds(3);
 
-    /// <summary>Runs all steps in order; false at the first that does not do what it promises. Needs five nodes.</summary>
+    /// <summary>Runs all steps in order on five nodes. Returns false at the first step that fails.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
         (string Title, string Promise, Func<CancellationToken, Task<string?>> Act)[] steps =
         [
-            ("form a ring", "Five daemons start at once. They must agree on one view of all five, with quorum.", FormAsync),
-            ("order messages", "All five send at random. Every node must deliver all messages in one and the same order.", OrderAsync),
-            ("kill n5", "SIGKILL, no good-bye. The four others must go on in a new view without it.", KillAsync),
-            ("start n5 again", "It must be taken back by all, and deliver what they deliver.", RestartAsync),
-            ("split n1 n2 n3 | n4 n5", "No datagram passes between the sides. Each must form its own view; only the larger may have quorum.", SplitAsync),
-            ("heal the split", "The sides must merge into one view, without anybody doing anything.", HealAsync),
-            ("cut one direction", "n1 no longer hears n2, but n2 still hears n1. One stable view must result, without flapping, that does not hold both.", OneWayAsync),
-            ("heal the cut", "All five must be together again.", HealAsync),
-            ("freeze n3 for 5 s", "Its ring thread stops, as a stalled machine would. The others must go on; on waking it must come back by itself.", FreezeAsync),
-            ("lose 20 % everywhere", "Every node drops a fifth of what arrives. Messages must still be delivered, in one order.", LossAsync),
-            ("stop cleanly", "All must leave with exit code 0. And over the whole tour, no node delivered anything differently.", StopAsync),
+            ("form a cluster", "Five daemons start at once. They must agree on one view (membership list) of all five nodes, with quorum.", FormAsync),
+            ("order messages", "All five nodes send random messages. Every node must deliver all messages in the same order.", OrderAsync),
+            ("kill n5", "n5 is killed with SIGKILL, without warning. The other four nodes must continue in a new view.", KillAsync),
+            ("restart n5", "n5 must rejoin the cluster and deliver the same messages as the other nodes.", RestartAsync),
+            ("partition n1 n2 n3 | n4 n5", "No packets pass between the partitions. Each must form its own view, and only the majority may have quorum.", SplitAsync),
+            ("heal the partition", "The partitions must merge into one view automatically.", HealAsync),
+            ("fail a link in one direction", "n1 cannot receive from n2, but n2 still receives from n1. The cluster must exclude one of them and stay stable, without flapping.", OneWayAsync),
+            ("repair the link", "All five nodes must be in one view again.", HealAsync),
+            ("freeze n3 for 5 s", "n3 stops responding, like a hung host. The other nodes must continue, and n3 must rejoin automatically when it resumes.", FreezeAsync),
+            ("drop 20 % of packets", "Every node drops 20 % of its incoming packets. Messages must still be delivered, in the same order on all nodes.", LossAsync),
+            ("stop cleanly", "All daemons must exit with code 0, and the message order must have matched on all nodes throughout the tour.", StopAsync),
         ];
         for (var number = 1; number <= steps.Length; number++)
         {
@@ -37,7 +37,7 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
             if (pause > TimeSpan.Zero) await Task.Delay(pause, time, cancellationToken);
             var started = time.GetTimestamp();
             var failure = await CheckAsync(act, cancellationToken);
-            await session.NoteAsync(failure is null ? $"PASS {title} ({time.GetElapsedTime(started).TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms for the step)" : $"FAIL {title}: {failure}");
+            await session.NoteAsync(failure is null ? $"PASS {title} ({time.GetElapsedTime(started).TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms)" : $"FAIL {title}: {failure}");
             if (failure is null) continue;
             await DescribeAsync(cancellationToken);
             return false;
@@ -54,7 +54,7 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         }
         catch (OrderDiffersException different)
         {
-            return $"different orders: {different.Message}";
+            return $"message order differs between nodes: {different.Message}";
         }
     }
 
@@ -62,8 +62,8 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
     {
         var began = Stamp();
         await session.StartAsync(session.Nodes);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("no view of all five with quorum");
-        await MeasureAsync("all five in one view", began, session.Nodes, cancellationToken);
+        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("the five nodes did not form one view with quorum");
+        await MeasureAsync("time until all five nodes shared one view", began, session.Nodes, cancellationToken);
         return null;
     }
 
@@ -78,8 +78,8 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         int[] others = [1, 2, 3, 4];
         var began = Stamp();
         await session.KillAsync(5);
-        if (!await TogetherAsync(others, cancellationToken)) return Late("no view of n1 to n4 with quorum");
-        await MeasureAsync("from the kill to the new view on all four", began, others, cancellationToken);
+        if (!await TogetherAsync(others, cancellationToken)) return Late("n1 to n4 did not form a view with quorum");
+        await MeasureAsync("time from the kill until all four nodes had the new view", began, others, cancellationToken);
         return await MoreMessagesAsync(others, cancellationToken);
     }
 
@@ -87,8 +87,8 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
     {
         var began = Stamp();
         await session.StartAsync([5]);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n5 is not back in the view of all");
-        await MeasureAsync("from the start of the process to one view", began, session.Nodes, cancellationToken);
+        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n5 did not rejoin the cluster");
+        await MeasureAsync("time from process start until n5 rejoined", began, session.Nodes, cancellationToken);
         return await MoreMessagesAsync(session.Nodes, cancellationToken);
     }
 
@@ -98,11 +98,11 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         int[] minority = [4, 5];
         var began = Stamp();
         await session.SetFaultsAsync(FaultPlan.None with { Minority = minority }, cancellationToken);
-        if (!await TogetherAsync(majority, cancellationToken)) return Late("n1 n2 n3 have no view of their own with quorum");
-        await MeasureAsync("from the cut to the majority's view", began, majority, cancellationToken);
+        if (!await TogetherAsync(majority, cancellationToken)) return Late("n1 n2 n3 did not form their own view with quorum");
+        await MeasureAsync("time from the partition until the majority had a new view", began, majority, cancellationToken);
         var alone = await session.WaitAsync(
             picture => picture.IsOneView(minority) && minority.All(node => picture[node].Status is { Quorate: false }), StepLimit, cancellationToken);
-        if (!alone) return Late("n4 n5 have no view of their own without quorum");
+        if (!alone) return Late("n4 n5 did not form their own view without quorum");
         return await MoreMessagesAsync(majority, cancellationToken) ?? await MoreMessagesAsync(minority, cancellationToken);
     }
 
@@ -110,8 +110,8 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
     {
         var began = Stamp();
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("no view of all five with quorum");
-        await MeasureAsync("from the repair to one view", began, session.Nodes, cancellationToken);
+        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("the five nodes did not form one view with quorum");
+        await MeasureAsync("time from the repair until all nodes shared one view", began, session.Nodes, cancellationToken);
         return await MoreMessagesAsync(session.Nodes, cancellationToken);
     }
 
@@ -130,9 +130,9 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
             },
             StepLimit,
             cancellationToken);
-        if (!stable) return Late($"no view of four nodes that stays for {SettledFor.TotalSeconds} s");
+        if (!stable) return Late($"no four-node view became stable (unchanged for {SettledFor.TotalSeconds} s)");
         var members = await session.ReadAsync(picture => Largest(picture), cancellationToken);
-        await session.NoteAsync($"     settled on {DemoText.Nodes(members)} after {Milliseconds(time.GetElapsedTime(began, since))} ms, and stayed");
+        await session.NoteAsync($"     stable view of {DemoText.Nodes(members)} reached after {Milliseconds(time.GetElapsedTime(began, since))} ms");
         return await MoreMessagesAsync(members, cancellationToken);
     }
 
@@ -141,10 +141,10 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         int[] others = [1, 2, 4, 5];
         var began = Stamp();
         await session.FreezeAsync(3, Freeze, cancellationToken);
-        if (!await TogetherAsync(others, cancellationToken)) return Late("the others have no view without n3");
-        await MeasureAsync("from the freeze to the view without n3", began, others, cancellationToken);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n3 did not come back");
-        await MeasureAsync("until n3 was back", began, session.Nodes, cancellationToken);
+        if (!await TogetherAsync(others, cancellationToken)) return Late("the other nodes did not form a view without n3");
+        await MeasureAsync("time from the freeze until the view excluded n3", began, others, cancellationToken);
+        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n3 did not rejoin the cluster");
+        await MeasureAsync("time from the freeze until n3 rejoined", began, session.Nodes, cancellationToken);
         return await MoreMessagesAsync(session.Nodes, cancellationToken);
     }
 
@@ -154,30 +154,30 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         var failure = await MoreMessagesAsync(session.Nodes, cancellationToken);
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
         if (failure is not null) return failure;
-        return await TogetherAsync(session.Nodes, cancellationToken) ? null : Late("no view of all five after the loss");
+        return await TogetherAsync(session.Nodes, cancellationToken) ? null : Late("after the packet loss, the five nodes did not form one view");
     }
 
     private async Task<string?> StopAsync(CancellationToken cancellationToken)
     {
         session.Pump(0);
         var (order, surprises) = await session.ReadAsync(
-            picture => (picture.Order.Components() is [var component, ..] ? DemoText.Order(component, picture.Order) : "order: nothing delivered", picture.Surprises.ToList()),
+            picture => (picture.Order.Components() is [var component, ..] ? DemoText.Order(component, picture.Order) : "message order: no messages delivered", picture.Surprises.ToList()),
             cancellationToken);
         await session.NoteAsync($"     {order}");
         var codes = await session.StopAllAsync();
         var confirmed = await session.ReadAsync(picture => picture.Order.Confirmed, cancellationToken);
-        await session.NoteAsync($"     {DemoText.Count(confirmed)} messages compared between nodes in all");
+        await session.NoteAsync($"     {DemoText.Count(confirmed)} messages compared between nodes in total");
         var differences = await session.ReadAsync(picture => picture.Order.Differences.ToList(), cancellationToken);
-        if (differences.Count > 0) return $"different orders: {differences[0]}";
+        if (differences.Count > 0) return $"message order differs between nodes: {differences[0]}";
         if (surprises.Count > 0) return surprises[0];
-        var bad = codes.Where(code => code.Value != 0).Select(code => $"n{code.Key} ended with exit code {code.Value}").ToList();
+        var bad = codes.Where(code => code.Value != 0).Select(code => $"n{code.Key} exited with exit code {code.Value}").ToList();
         return bad.Count == 0 && codes.Count == session.Nodes.Count ? null : string.Join(", ", bad.DefaultIfEmpty("not all nodes were running"));
     }
 
     private Task<bool> TogetherAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken) => session.WaitAsync(
         picture => picture.IsOneView(nodes) && nodes.All(node => picture[node].Status is { Quorate: true }), StepLimit, cancellationToken);
 
-    // Messages that all of these nodes delivered in the view they share now, equal on all of them.
+    // Waits until these nodes share a view and each has delivered more messages in the same order. Returns the failure text on timeout, otherwise null.
     private async Task<string?> MoreMessagesAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
     {
         var before = await session.ReadAsync(picture => nodes.ToDictionary(node => node, node => picture[node].Delivered), cancellationToken);
@@ -193,14 +193,14 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
             },
             StepLimit,
             cancellationToken);
-        if (!more) return Late($"fewer than {MessagesPerStep} further messages on {DemoText.Nodes(nodes)}");
+        if (!more) return Late($"{DemoText.Nodes(nodes)} delivered fewer than {MessagesPerStep} new messages");
         await session.NoteAsync($"     {order}");
         return null;
     }
 
     private async Task MeasureAsync(string what, long began, IReadOnlyList<int> nodes, CancellationToken cancellationToken)
     {
-        // Daemons of this machine stamp views with the clock that Stopwatch reads, so the two can be subtracted.
+        // Daemons on this host timestamp views with the same clock as Stopwatch, so the timestamps can be subtracted.
         var last = await session.ReadAsync(picture => nodes.Max(node => picture[node].View?.TNs ?? 0), cancellationToken);
         await session.NoteAsync($"     {what}: {Milliseconds(TimeSpan.FromMicroseconds((last - began) / 1000.0))} ms");
     }
@@ -209,8 +209,8 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
     {
         var lines = await session.ReadAsync(
             picture => picture.Nodes.Select(node =>
-                $"     n{node.Id}: process {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {node.View?.Id ?? "none"} {DemoText.Nodes(node.Members)}, " +
-                $"ring {node.Status?.RingState ?? "no answer"}, quorum: {node.Status?.QuorumReason ?? "no answer"}").ToList(),
+                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {node.View?.Id ?? "none"} {DemoText.Nodes(node.Members)}, " +
+                $"ring {node.Status?.RingState ?? "no response"}, quorum: {node.Status?.QuorumReason ?? "no response"}").ToList(),
             cancellationToken);
         foreach (var line in lines) await session.NoteAsync(line);
     }
@@ -231,5 +231,5 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
     private static string Milliseconds(TimeSpan span) => span.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture);
 }
 
-/// <summary>Nodes delivered different messages at one place: nothing after that is worth waiting for.</summary>
+/// <summary>Thrown when nodes delivered different messages at the same position in the order. Aborts the step, because waiting longer is pointless.</summary>
 internal sealed class OrderDiffersException(string message) : Exception(message);

@@ -8,17 +8,17 @@ using Membership.V1;
 
 namespace Membership.Cli.Groups;
 
-/// <summary><c>mbr group</c>: closed process groups, their members and their messages.</summary>
+/// <summary><c>mbr group</c>: commands that list, watch and send to closed process groups.</summary>
 internal static class GroupCommands
 {
-    /// <summary>Longest name of a group, bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a group name, in UTF-8 bytes.</summary>
     public const int NameBytesMax = 255;
 
     /// <summary>Builds <c>group list</c>.</summary>
     public static Command List(CliHost host)
     {
-        var members = new Option<bool>("--members") { Description = "With the members of each." };
-        return new Command("list", "List all groups of the cluster with the number of their members.") { members }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var members = new Option<bool>("--members") { Description = "Also list the members of each group." };
+        return new Command("list", "List all process groups in the cluster with their member counts.") { members }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var withMembers = parse.GetValue(members);
             await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -40,7 +40,7 @@ internal static class GroupCommands
     public static Command Members(CliHost host)
     {
         var group = NameArgument();
-        return new Command("members", "List the members of one group. Exits 4 when nobody is in it.") { group }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return new Command("members", "List the members of a group. Exits 4 if the group has no members.") { group }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var name = NameOf(parse, group);
             await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -73,11 +73,11 @@ internal static class GroupCommands
     public static Command Watch(CliHost host)
     {
         var group = NameArgument();
-        var count = new Option<long>("--count") { Description = "Stop after that many messages (0: never).", HelpName = "N" };
-        var after = new Option<ulong>("--after") { Description = "Go on behind this position of an earlier run (its \"resume\").", HelpName = "POSITION" };
-        var boot = new Option<string>("--boot") { Description = "The boot of the daemon that counted the position (its \"boot\"); refused where it has been restarted since.", HelpName = "BOOT" };
+        var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
+        var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
+        var boot = new Option<string>("--boot") { Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). The command fails if the daemon has restarted since then.", HelpName = "BOOT" };
         var payload = RingCommands.Payload();
-        var command = new Command("watch", "Write every membership change and message of a group in their order, without being in it, until interrupted.") { group, count, after, boot, payload };
+        var command = new Command("watch", "Print a group's membership changes and messages in order until interrupted, without joining the group.") { group, count, after, boot, payload };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var name = NameOf(parse, group);
@@ -93,7 +93,7 @@ internal static class GroupCommands
     public static Command Send(CliHost host)
     {
         var group = NameArgument();
-        var command = new Command("send", "Join a group, send messages to it and wait for a receipt of each; the payload comes from standard input or is made.") { group };
+        var command = new Command("send", "Join a group, send messages to it and wait for a delivery receipt for each. The payload is read from standard input or generated.") { group };
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -110,7 +110,7 @@ internal static class GroupCommands
         });
     }
 
-    /// <summary>Joins within the time limit.</summary>
+    /// <summary>Joins a group within the command's timeout.</summary>
     public static Task<ProcessGroup> JoinAsync(CommandContext context, MembershipClient daemon, string group, GroupOptions options, CancellationToken cancellationToken) =>
         context.WithinTimeoutAsync("joining the group", async token =>
         {
@@ -125,7 +125,7 @@ internal static class GroupCommands
             }
         }, cancellationToken);
 
-    // What the daemon refused has a line as any other message.
+    // Converts a group receipt to a ring receipt. A message that the daemon rejected gets an output line like any other message.
     private static async Task<MulticastReceipt> ReceiptAsync(Task<GroupReceipt> pending)
     {
         try
@@ -139,7 +139,7 @@ internal static class GroupCommands
         }
     }
 
-    private static Argument<string> NameArgument() => new("GROUP") { Description = $"Name of the group, 1 to {NameBytesMax} bytes without control characters." };
+    private static Argument<string> NameArgument() => new("GROUP") { Description = $"The group name: 1 to {NameBytesMax} bytes, without control characters." };
 
     private static string NameOf(ParseResult parse, Argument<string> argument)
     {

@@ -5,16 +5,16 @@ using Membership.V1;
 
 namespace Membership.Cli.Groups;
 
-/// <summary>Turns the events of a group into lines.</summary>
-/// <param name="lines">Where they go.</param>
-/// <param name="json">JSON instead of text.</param>
-/// <param name="group">The group watched.</param>
-/// <param name="names">Names of the nodes, for text.</param>
+/// <summary>Formats the events of a process group as output lines.</summary>
+/// <param name="lines">The buffer that receives the lines.</param>
+/// <param name="json">Whether to write JSON instead of text.</param>
+/// <param name="group">The name of the watched group.</param>
+/// <param name="names">Node names by id, used in text output.</param>
 internal sealed class GroupEventLines(LineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names) : EventLines(lines, json)
 {
     private string _ringId = "";
 
-    /// <summary>Adds the line of a membership event.</summary>
+    /// <summary>Writes the line for a membership change.</summary>
     public void Membership(GroupMembership membership, long tNs)
     {
         if (!IsJson)
@@ -35,7 +35,7 @@ internal sealed class GroupEventLines(LineBuffer lines, bool json, string group,
         Lines.EndEvent();
     }
 
-    /// <summary>Adds the line of a message; <paramref name="sha256"/> is empty where the payload came with it.</summary>
+    /// <summary>Writes the line for a message. <paramref name="sha256"/> is empty if the message includes its payload.</summary>
     public void Message(GroupMessage message, ReadOnlySpan<byte> sha256, long tNs)
     {
         if (message.RingId.Length > 0)
@@ -67,14 +67,14 @@ internal sealed class GroupEventLines(LineBuffer lines, bool json, string group,
         Lines.EndEvent();
     }
 
-    /// <summary>A member in text: node and process, or the session where the client is remote.</summary>
+    /// <summary>Formats a member as node and process id, or as node and session for a remote client.</summary>
     public static string Name(GroupMember member, IReadOnlyDictionary<uint, string> names)
     {
         var node = NodeName(member.Node, names);
         return member.Pid > 0 ? $"{node}/{member.Pid}" : $"{node}/session-{member.Session}";
     }
 
-    /// <summary>The fields of a member, inside an open object.</summary>
+    /// <summary>Writes a member's properties into an already open JSON object.</summary>
     public static void WriteFields(Utf8JsonWriter json, GroupMember member)
     {
         json.WriteNumber("node", member.Node);

@@ -3,20 +3,20 @@ using Membership.V1;
 
 namespace Membership.Cli.Groups;
 
-/// <summary>Reads the events of a group and writes each as a line.</summary>
-/// <param name="context">The command it runs in.</param>
+/// <summary>Implements <c>mbr group watch</c>: reads a group's events and prints one line for each.</summary>
+/// <param name="context">The context of the running command.</param>
 /// <param name="daemon">The daemon to read from.</param>
-/// <param name="count">Stop after that many messages; 0 never.</param>
+/// <param name="count">The number of messages after which to stop, or 0 for no limit.</param>
 internal sealed class GroupTail(CommandContext context, MembershipClient daemon, long count)
 {
-    // How a daemon ends the call of a watch that it cut off and that did not take the notice.
+    // The error code with which the daemon ends a watch that was too slow and did not even read the disconnect notice.
     private const string CutWord = "WATCH_CUT";
 
     private long _messages;
-    private ulong _position;   // of the last event written, or the one begun after
-    private string? _boot;     // null before the first response
+    private ulong _position;   // The position of the last printed event, or the initial resume position.
+    private string? _boot;     // The daemon's incarnation id. Null before the first response.
 
-    /// <summary>Runs until the count is reached, the operator interrupts, or the daemon ends the stream.</summary>
+    /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(WatchGroupRequest request, IReadOnlyDictionary<uint, string> names, CancellationToken cancellationToken)
     {
         await using var stream = new WatchStream<WatchGroupResponse>(
@@ -32,17 +32,17 @@ internal sealed class GroupTail(CommandContext context, MembershipClient daemon,
         }
         catch (CliException ended) when (ended.InnerException is MembershipException { Word: CutWord } cut)
         {
-            var cutOff = CutOff(writer, new Cut { Resume = _position, Reason = cut.Detail }); // the notice itself did not come through
+            var cutOff = CutOff(writer, new Cut { Resume = _position, Reason = cut.Detail }); // The daemon's disconnect notice did not arrive, so build one here.
             await lines.FlushAsync(CancellationToken.None);
             throw cutOff;
         }
     }
 
-    // True when the count is reached.
+    // Prints the events of one response. Returns true when the message count is reached.
     private bool Write(GroupEventLines writer, WatchGroupResponse response, WatchGroupRequest request)
     {
-        if (_boot is null && response.Boot.Length == 0 && request.AfterPosition > 0) // it would leave out what came since
-            throw new CliException(ErrorCatalogue.NotOffered, ("detail", "a watch of a group that goes on after a position"));
+        if (_boot is null && response.Boot.Length == 0 && request.AfterPosition > 0) // An older daemon cannot resume and would silently skip events.
+            throw new CliException(ErrorCatalogue.NotOffered, ("detail", "resuming a group watch after a position"));
         if (_boot is null || response.Boot.Length > 0)
             _boot = response.Boot;
         var hash = 0;
@@ -63,7 +63,7 @@ internal sealed class GroupTail(CommandContext context, MembershipClient daemon,
                 case GroupEvent.EventOneofCase.Cut:
                     throw CutOff(writer, item.Cut);
                 default:
-                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", $"a group event of the kind {item.EventCase}"));
+                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", $"a group event of unknown type {item.EventCase}"));
             }
         }
         return false;

@@ -3,17 +3,17 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.History;
 
-/// <summary>A date, a time of day or both, as ISO 8601, journalctl, systemctl and <c>date</c> write them.</summary>
-/// <param name="Date">The words of the date; empty if there is only a time of day.</param>
-/// <param name="Clock">The time of day; midnight if there is only a date.</param>
-/// <param name="Zone">The zone that was written, or the local one.</param>
-/// <param name="IsDaylight">Set if an abbreviation such as CEST names one of the zone's two offsets.</param>
+/// <summary>A date, a time of day or both, in the formats used by ISO 8601, journalctl, systemctl and <c>date</c>.</summary>
+/// <param name="Date">The tokens of the date. Empty if only a time of day was given.</param>
+/// <param name="Clock">The time of day. Midnight if only a date was given.</param>
+/// <param name="Zone">The time zone given in the text, or the local time zone.</param>
+/// <param name="IsDaylight">Whether a zone abbreviation such as CEST selects daylight saving time or standard time. Null if no abbreviation was given.</param>
 internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan Clock, TimeZoneInfo Zone, bool? IsDaylight)
 {
-    /// <summary>A date without a year that is further ahead than this belongs to an earlier year.</summary>
+    /// <summary>A date without a year is taken to be in an earlier year if it would be more than this many days in the future.</summary>
     private const int DaysAheadMax = 31;
 
-    /// <summary>The longest gap between two leap years.</summary>
+    /// <summary>The longest gap between two leap years, which bounds the search for the year of February 29.</summary>
     private const int YearsBackMax = 8;
 
     private static readonly string[] NamedMonths = ["MMM d yyyy", "MMMM d yyyy", "d MMM yyyy", "d MMMM yyyy"];
@@ -22,7 +22,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     private static readonly string[] DayFirst = ["d/M/yyyy", "d.M.yyyy", "d-M-yyyy"];
     private static readonly string[] MonthFirst = ["M/d/yyyy", "M.d.yyyy", "M-d-yyyy"];
 
-    /// <summary>Splits the text into date, time of day and zone. Null if it has neither a date nor a valid time of day.</summary>
+    /// <summary>Splits the text into date, time of day and time zone. Returns null if it has neither a date nor a valid time of day.</summary>
     public static CalendarTime? Parse(string text, TimeZoneInfo local)
     {
         var found = ClockPattern().Match(text);
@@ -39,10 +39,10 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         return found.Success || words.Count > 0 ? new CalendarTime(words, clock, zone, isDaylight) : null;
     }
 
-    /// <summary>The instant that is meant.</summary>
-    /// <param name="now">A time of day without a date means its latest occurrence up to now.</param>
-    /// <param name="start">If that occurrence is before this start of a range, the next one is meant.</param>
-    /// <exception cref="FormatException">The date is not understood, or the time does not exist or occurs twice in the zone.</exception>
+    /// <summary>Converts this date and time to an absolute point in time.</summary>
+    /// <param name="now">The current time. A time of day without a date means its most recent occurrence.</param>
+    /// <param name="start">The start of the time range. If the most recent occurrence is before it, the next occurrence is used.</param>
+    /// <exception cref="FormatException">The date cannot be parsed, or the time does not exist or occurs twice in the time zone.</exception>
     public DateTimeOffset Resolve(DateTimeOffset now, DateTimeOffset start)
     {
         var wallClock = TimeZoneInfo.ConvertTime(now, Zone).DateTime;
@@ -58,8 +58,8 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         if (at.Year is < 1970 or 9999) return at.Year < 1970 ? DateTimeOffset.UnixEpoch : DateTimeOffset.MaxValue;
         if (Zone.IsInvalidTime(at))
         {
-            if (Clock == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // the day begins at 01:00
-            throw new FormatException("daylight saving time skips this time of day");
+            if (Clock == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // Daylight saving time makes this day start at 01:00.
+            throw new FormatException("this time does not exist, because daylight saving time skips it");
         }
 
         List<DateTimeOffset> instants = [.. Offsets(at).Select(offset => new DateTimeOffset(at, offset)).Order()];
@@ -69,7 +69,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
             [] => throw new FormatException("this zone abbreviation does not apply on that date; write an offset such as +01:00"),
             [var only] => only,
             _ => throw new FormatException(string.Create(CultureInfo.InvariantCulture,
-                $"daylight saving time repeats this time; add {instants[0]:zzz} for the first or {instants[1]:zzz} for the second")),
+                $"this time occurs twice because of daylight saving time; add {instants[0]:zzz} for the first or {instants[1]:zzz} for the second")),
         };
     }
 
@@ -119,7 +119,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         return hour < 24 && minute < 60 && second < 60 ? new TimeSpan(0, hour, minute, second, milliseconds) : null;
     }
 
-    /// <summary>Abbreviations are not unique (IST, CST), so only those of the local zone are known.</summary>
+    /// <summary>Parses a time zone name, offset or abbreviation. Abbreviations are not unique (IST, CST), so only those of the local time zone are accepted.</summary>
     private static (TimeZoneInfo Zone, bool? IsDaylight)? ZoneOf(string word, TimeZoneInfo local)
     {
         if (word.ToUpperInvariant() is "Z" or "UTC" or "GMT") return (TimeZoneInfo.Utc, null);
@@ -146,7 +146,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex ClockPattern();
 
-    // 10:00-11:00 is more likely a range than a time with an offset.
+    // Matches input such as 10:00-11:00, which is more likely a range than a time with an offset.
     [GeneratedRegex(@"(^| )[0-9]{1,2}:[0-9]{2}-[0-9]")]
     private static partial Regex TimeRange();
 

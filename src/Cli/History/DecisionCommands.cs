@@ -3,15 +3,15 @@ using System.Text;
 
 namespace Membership.Cli.History;
 
-/// <summary><c>mbr record</c> and <c>mbr replay</c>: decisions of a node in a file, and whether this version decides the same.</summary>
+/// <summary><c>mbr record</c> and <c>mbr replay</c>: save a node's decisions to a file, and check whether this version makes the same decisions.</summary>
 internal static class DecisionCommands
 {
     /// <summary>Builds <c>mbr record</c>.</summary>
     public static Command CreateRecord(CliHost host)
     {
-        var file = new Argument<string>("FILE") { Description = "Where to write it; a file that is there is not overwritten." };
-        var withoutText = new Option<bool>("--without-text") { Description = "Leave out names, commands and last words of programs; what is left comes to the same decisions." };
-        return new Command("record", "Write what the asked node decided about votes and resources lately, and from what, into a file that mbr replay runs again: attach it when you report a wrong decision.") { file, withoutText }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var file = new Argument<string>("FILE") { Description = "The output file. An existing file is not overwritten." };
+        var withoutText = new Option<bool>("--without-text") { Description = "Omit names, commands and the last output of programs. The recording still replays to the same decisions." };
+        return new Command("record", "Save the node's recent quorum and resource decisions, with their inputs, to a file for mbr replay. Attach the file when you report a wrong decision.") { file, withoutText }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var decisions = await context.WithinTimeoutAsync("reading decisions", token => daemon.History.GetDecisionsAsync(parse.GetValue(withoutText), token), cancellationToken);
@@ -23,7 +23,7 @@ internal static class DecisionCommands
                     json.WriteString("file", name);
                     json.WriteNumber("bytes", decisions.Length);
                 },
-                $"{name} has {decisions.Length} bytes{(parse.GetValue(withoutText) ? "" : ", with the commands of your resources in it")}. Look: mbr replay {name}");
+                $"Wrote {decisions.Length} bytes to {name}{(parse.GetValue(withoutText) ? "" : ", including the commands of your resources")}. To replay it, run: mbr replay {name}");
             return ExitCode.Ok;
         });
     }
@@ -31,8 +31,8 @@ internal static class DecisionCommands
     /// <summary>Builds <c>mbr replay</c>.</summary>
     public static Command CreateReplay(CliHost host)
     {
-        var file = new Argument<string>("FILE") { Description = "Written by mbr record." };
-        var command = new Command("replay", "Run recorded decisions through this version, without a cluster. Exits 0 when it decides the same, 1 when it does not: then the first difference is named.") { file };
+        var file = new Argument<string>("FILE") { Description = "A file written by mbr record." };
+        var command = new Command("replay", "Replay recorded decisions with this version, without a cluster. Exits 0 if all decisions match. Otherwise prints the first difference and exits 1.") { file };
         command.SetAction((parse, cancellationToken) => DaemonProgram.RunAsync(host, [$"--replay={parse.GetRequiredValue(file)}"], cancellationToken));
         return command;
     }

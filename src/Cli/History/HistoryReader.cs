@@ -2,16 +2,16 @@ using Membership.V1;
 
 namespace Membership.Cli.History;
 
-/// <summary>Asks one daemon for its history, and others for theirs.</summary>
-/// <param name="context">The way to them.</param>
-/// <param name="others">Sockets, or addresses of other machines.</param>
+/// <summary>Reads the event history from the command's daemon and from optional further daemons, and merges the results.</summary>
+/// <param name="context">The command context, used to connect to the daemons.</param>
+/// <param name="others">The Unix sockets or remote addresses of the further daemons.</param>
 internal sealed class HistoryReader(CommandContext context, IReadOnlyList<string> others)
 {
-    /// <summary>Why others have told nothing: after a failure one of them may be down.</summary>
+    /// <summary>A warning for each further daemon whose history could not be read. This is not an error, because a node may be down after a failure.</summary>
     public List<string> Silent { get; } = [];
 
-    /// <summary>Reads what they know.</summary>
-    /// <exception cref="CliException">The command's own daemon does not answer.</exception>
+    /// <summary>Reads and merges the histories of all daemons.</summary>
+    /// <exception cref="CliException">The command's own daemon does not respond.</exception>
     public async Task<JoinedHistory> ReadAsync(GetHistoryRequest request, CancellationToken cancellationToken)
     {
         Silent.Clear();
@@ -33,7 +33,7 @@ internal sealed class HistoryReader(CommandContext context, IReadOnlyList<string
         }
         catch (CliException problem)
         {
-            return (null, $"{socket} tells nothing: {problem.Message}");
+            return (null, $"cannot read the history from {socket}: {problem.Message}");
         }
     }
 

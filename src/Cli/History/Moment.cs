@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.History;
 
-/// <summary>Reads a point in time from the command line. Text that is not understood completely, or is ambiguous, is refused.</summary>
+/// <summary>Parses a point in time from the command line. Rejects text that is ambiguous or cannot be parsed completely.</summary>
 internal static partial class Moment
 {
-    /// <summary>The accepted forms, for help texts.</summary>
+    /// <summary>Examples of the accepted formats, for help texts and error messages.</summary>
     public const string Forms = "03:12, \"2026-12-21 03:12\", 2026-12-21T03:12:00Z, \"Dec 21 03:12:00\", yesterday, 2h or 7d";
 
     private static readonly Dictionary<string, TimeSpan> Units = new(StringComparer.OrdinalIgnoreCase)
@@ -20,11 +20,11 @@ internal static partial class Moment
         ["week"] = TimeSpan.FromDays(7),
     };
 
-    /// <summary>Milliseconds since 1970, at least 1; 0 if <paramref name="text"/> is null.</summary>
+    /// <summary>Parses a time as Unix time in milliseconds, at least 1. Returns 0 if <paramref name="text"/> is null.</summary>
     /// <param name="host">Provides the clock and the local time zone.</param>
-    /// <param name="option">Named in the error.</param>
-    /// <param name="text">A time of day without a date means its latest occurrence up to now.</param>
-    /// <param name="start">The start of the range that this moment ends, or 0. The result is never earlier.</param>
+    /// <param name="option">The option name to use in error messages.</param>
+    /// <param name="text">The text to parse. A time of day without a date means its most recent occurrence.</param>
+    /// <param name="start">The start of the range if this time is its end, otherwise 0. The result is never earlier than the start.</param>
     /// <exception cref="CliException">The text is not a time, is ambiguous, or is before <paramref name="start"/>.</exception>
     public static long Read(CliHost host, string option, string? text, long start = 0)
     {
@@ -50,11 +50,11 @@ internal static partial class Moment
             throw new FormatException("the number is ambiguous; add a unit (90s), write a date (2026-12-21), or put @ before a Unix time");
         if (Age(text) is { } age) return now.ToUnixTimeMilliseconds() - (long)age.TotalMilliseconds;
         var written = CalendarTime.Parse(text, time.LocalTimeZone)
-            ?? throw new FormatException($"it is not a time; write for example {Forms}");
+            ?? throw new FormatException($"it is not a recognized time format; examples: {Forms}");
         return written.Resolve(now, DateTimeOffset.FromUnixTimeMilliseconds(start)).ToUnixTimeMilliseconds();
     }
 
-    /// <summary>Reads <c>2h</c>, journalctl's <c>-2h</c>, <c>2h ago</c> and <c>2 hours ago</c>.</summary>
+    /// <summary>Parses a relative time: <c>2h</c>, journalctl's <c>-2h</c>, <c>2h ago</c> or <c>2 hours ago</c>.</summary>
     private static TimeSpan? Age(string text)
     {
         var amount = text.EndsWith(" ago", StringComparison.OrdinalIgnoreCase) ? text[..^" ago".Length]
@@ -68,7 +68,7 @@ internal static partial class Moment
     [GeneratedRegex(@"^@[0-9]{1,11}(\.[0-9]{1,9})?\z")]
     private static partial Regex UnixTime();
 
-    // A number alone counts seconds, unless it looks like 0312, a year, 20261221, a Unix time or 21.12.
+    // A plain number means seconds, unless it looks like a time (0312), a year, a date (20261221, 21.12) or a Unix time.
     [GeneratedRegex(@"^(0[0-9]+|20[1-9][0-9]|[0-9]{8,}|[0-9]*\.[0-9]*)\z")]
     private static partial Regex AmbiguousNumber();
 

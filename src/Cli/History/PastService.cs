@@ -3,17 +3,17 @@ using Membership.V1;
 
 namespace Membership.Cli.History;
 
-/// <summary><c>mbr why NAME --at TIME</c>: where a service was then, since when, and what had led to it.</summary>
-/// <param name="context">Gets the answer.</param>
-/// <param name="reader">Asks for what happened.</param>
+/// <summary><c>mbr why NAME --at TIME</c>: shows where a resource was at a past time, since when, and which events led to that state.</summary>
+/// <param name="context">The command context, which prints the result.</param>
+/// <param name="reader">Reads the event history.</param>
 internal sealed class PastService(CommandContext context, HistoryReader reader)
 {
-    /// <summary>What happened earlier than that is another story.</summary>
+    /// <summary>How far before a resource's state change other events are considered possible causes.</summary>
     private static readonly TimeSpan Story = TimeSpan.FromMinutes(2);
 
     private const uint EventsMax = 10_000;
 
-    /// <summary>Answers. False: nobody who was asked knows of it.</summary>
+    /// <summary>Prints the resource's state at the given time. Returns false if no queried node has a record of it for that time.</summary>
     public async Task<bool> TellAsync(string name, long atUnixMs, CancellationToken cancellationToken)
     {
         var all = await reader.ReadAsync(new GetHistoryRequest { Last = EventsMax }, cancellationToken);
@@ -40,13 +40,13 @@ internal sealed class PastService(CommandContext context, HistoryReader reader)
         return then is not null;
     }
 
-    /// <summary>Null: this node knew at that time how services were. Else why not.</summary>
+    /// <summary>Explains why a node did not know the resource states at the given time. Returns null if it did know them.</summary>
     private string? WhyBlind(JoinedHistory all, string node, DateTimeOffset at)
     {
         var seen = all.Events.Where(happened => happened.SeenBy.Contains(node)).ToList();
         var (last, next) = (seen.LastOrDefault(happened => happened.At <= at && IsOfSight(happened)), seen.Find(happened => happened.At > at));
-        if (last is null) return $"{node} can tell nothing of that time";
-        if (next?.What.Kind == "start" && last.What.Kind != "stop") return $"the daemon of {node} did not run then, or ended soon after";
+        if (last is null) return $"{node} has no history for that time";
+        if (next?.What.Kind == "start" && last.What.Kind != "stop") return $"the daemon on {node} was not running at that time, or stopped soon after";
         return last.What.Kind == "quorum" ? null : $"{last.What.Text} (since {new HistoryText(context.Host).When(last.At)})";
 
         bool IsOfSight(JoinedHistory.SeenEvent happened) => happened.What.Kind is "start" or "stop" or "quorum" or "no-quorum" && happened.What.About.Contains(node);
@@ -57,18 +57,18 @@ internal sealed class PastService(CommandContext context, HistoryReader reader)
         var (then, next) = way;
         var (screen, text, symbols) = (new Screen(context.Host.Terminal), new HistoryText(context.Host), Symbols.Of(context.Host.Terminal));
         screen.Line(new Span($" {name} at {text.When(at)}"));
-        if (unknown.Length > 0) screen.Line(3, new Span($" {symbols.Triangle} Nobody who was asked knew how it was then: {unknown}.", Tone.Warning));
-        if (then is null) screen.Line(new Span($" {symbols.Bar} Nothing is known of it then: what {nodes} can tell begins later, or it was not configured."));
+        if (unknown.Length > 0) screen.Line(3, new Span($" {symbols.Triangle} None of the queried nodes knew the resource's state at that time: {unknown}.", Tone.Warning));
+        if (then is null) screen.Line(new Span($" {symbols.Bar} No record for that time: the history of {nodes} starts later, or the resource was not configured."));
         else
         {
-            screen.Line(3, new Span($" {symbols.Bar} {(unknown.Length > 0 ? "The last that was known: " : "")}{HistoryText.Of(then)}, since {text.When(then.At)}{(then.What.Reason.Length > 0 ? $": {then.What.Reason.TrimEnd('.')}" : "")}."));
-            screen.Line(3, new Span($" {symbols.Bar} {(next is null ? "Nothing has changed there since." : $"So it was until {text.When(next.At)}: {next.What.Text}.")}", Tone.Dim));
+            screen.Line(3, new Span($" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryText.Of(then)}, since {text.When(then.At)}{(then.What.Reason.Length > 0 ? $": {then.What.Reason.TrimEnd('.')}" : "")}."));
+            screen.Line(3, new Span($" {symbols.Bar} {(next is null ? "No change has been recorded since then." : $"Next change at {text.When(next.At)}: {next.What.Text}.")}", Tone.Dim));
         }
 
         if (causes is { Events.Count: > 0 })
         {
             screen.Line();
-            screen.Line(new Span(" what came before it:"));
+            screen.Line(new Span(" preceding events:"));
             text.AddTo(screen, causes);
         }
 

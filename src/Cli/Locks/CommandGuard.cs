@@ -7,23 +7,23 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>A second process beside <c>mbr lock run</c>: starts the command, and ends it with all that it has started when <c>mbr</c> does not say in time that the lock is still held.</summary>
-/// <remarks>It has <see cref="GuardLink">the connections</see> of <c>mbr</c>: a lock whose <c>mbr</c> was killed is free when this process has ended, and so after the command.</remarks>
+/// <summary>The guard process of <c>mbr lock run</c>. Starts the command, and kills it with all its descendants if <c>mbr</c> does not confirm in time that the lock is still held.</summary>
+/// <remarks>The guard holds copies of the daemon connections of <c>mbr</c> (see <see cref="GuardLink"/>). If <c>mbr</c> is killed, the lock is therefore released only when the guard exits, which is after the command has ended.</remarks>
 internal sealed partial class CommandGuard
 {
-    /// <summary>The word by which <c>mbr</c> starts it; no help shows it. The number of a descriptor follows.</summary>
+    /// <summary>The hidden subcommand with which <c>mbr</c> starts the guard. Its argument is a file descriptor number.</summary>
     public const string Verb = "lock-guard";
 
-    /// <summary>A command that was asked to end is killed after this time.</summary>
+    /// <summary>The grace period between SIGTERM and SIGKILL for the command.</summary>
     public static readonly TimeSpan EndMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>What a command leaves behind when it ends is asked to end too, and killed after this time.</summary>
+    /// <summary>The grace period between SIGTERM and SIGKILL for processes that the command leaves behind when it exits.</summary>
     public static readonly TimeSpan RemainsMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>Of util-linux: the kernel kills the command with the thread that started it. The rest of this program can be killed at one moment with <c>mbr</c>.</summary>
+    /// <summary>The util-linux tool that makes the kernel kill the command when its parent thread dies. This covers the case that the guard and <c>mbr</c> are killed at the same time.</summary>
     private const string Setpriv = "/usr/bin/setpriv";
 
-    /// <summary>So often it takes the status of those that lost their parents and have ended.</summary>
+    /// <summary>The interval at which the guard reaps orphaned descendants that have exited.</summary>
     private static readonly TimeSpan OrphansPause = TimeSpan.FromSeconds(1);
 
     private static readonly PosixSignal[] NotForThis = [PosixSignal.SIGHUP, PosixSignal.SIGINT, PosixSignal.SIGQUIT, PosixSignal.SIGTERM];
@@ -36,7 +36,7 @@ internal sealed partial class CommandGuard
 
     private CommandGuard(GuardLink link, CommandTime time, Process process) => (_link, _time, _process) = (link, time, process);
 
-    /// <summary>The whole life of the process; returns its exit code.</summary>
+    /// <summary>The entry point of the guard process. Returns its exit code.</summary>
     public static int Run(string descriptor)
     {
         using var link = new GuardLink(int.Parse(descriptor, CultureInfo.InvariantCulture));
@@ -46,7 +46,7 @@ internal sealed partial class CommandGuard
         Process process;
         try
         {
-            Process Begin() => Process.Start(Start(work))!;   // null only with a shell
+            Process Begin() => Process.Start(Start(work))!;   // Null only with UseShellExecute.
             process = group is null ? Begin() : group.Start(Begin);
         }
         catch (Win32Exception failure)
@@ -55,8 +55,8 @@ internal sealed partial class CommandGuard
             return ExitCode.Ok;
         }
 
-        // What a terminal sends is for the command and for mbr, who stay in the session that they are in. Another group in the same one would not do: with a process of that as its parent the
-        // command would keep the kernel from taking its own group for an orphaned one, and when it ends, a frozen mbr and its shell would get a SIGHUP.
+        // Start a new session, so that terminal signals reach only the command and mbr. A new process group in the same session is not enough: the command's
+        // parent would keep the command's group from being orphaned, and when the command exits, a stopped mbr and its shell would receive SIGHUP.
         _ = NewSession();
         var ignored = NotForThis.Select(static signal => PosixSignalRegistration.Create(signal, static context => context.Cancel = true)).ToList();
         var outcome = new CommandGuard(link, time, process).Guard();
@@ -66,7 +66,7 @@ internal sealed partial class CommandGuard
         return ExitCode.Ok;
     }
 
-    /// <summary>Returns when nothing of the command is left.</summary>
+    /// <summary>Supervises the command. Returns when the command and all its descendants have exited.</summary>
     private CommandOutcome Guard()
     {
         new Thread(Watch) { IsBackground = true, Name = "time" }.Start();
@@ -76,7 +76,7 @@ internal sealed partial class CommandGuard
         return new CommandOutcome(_process.ExitCode, _isOver);
     }
 
-    /// <summary>Ends the command when its time is over, when it does not end though it was asked, or when <c>mbr</c> is gone.</summary>
+    /// <summary>Kills the command when its deadline expires, when it outlives the grace period after SIGTERM, or when <c>mbr</c> has exited.</summary>
     private void Watch()
     {
         while (CommandTime.Until(Math.Min(_time.Read(), _killAt)) is var left && left > TimeSpan.Zero)
@@ -106,7 +106,7 @@ internal sealed partial class CommandGuard
         return start;
     }
 
-    /// <summary>Only then setpriv can start it: else the runtime says why not.</summary>
+    /// <summary>Checks whether the program exists. A missing program is started without setpriv, so that the .NET runtime reports the error.</summary>
     private static bool Exists(string program) =>
         program.Contains('/', StringComparison.Ordinal)
             ? File.Exists(program)

@@ -4,7 +4,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>All that this process has started, and what came of it, also in another session or without its parents: the kernel gives orphans to the nearest ancestor that asks for them.</summary>
+/// <summary>Tracks and terminates all descendants of this process, including orphans and those in other sessions. The kernel reparents orphans to this process because it is a subreaper.</summary>
 internal static unsafe partial class Descendants
 {
     private const int Exited = 4;
@@ -16,15 +16,15 @@ internal static unsafe partial class Descendants
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan LastPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>From now on they cannot leave this process.</summary>
+    /// <summary>Makes this process a child subreaper, so that no descendant can escape from its process tree.</summary>
     /// <exception cref="IOException">The kernel is older than Linux 3.4.</exception>
     public static void Keep()
     {
-        if (!Posix.TryBecomeSubreaper()) throw new IOException($"the kernel does not keep processes together: {Posix.Describe(Posix.Errno)}");
+        if (!Posix.TryBecomeSubreaper()) throw new IOException($"cannot track child processes, because the kernel refused to make this process a subreaper: {Posix.Describe(Posix.Errno)}");
     }
 
-    /// <summary>Takes the status of those that have ended. False: none is left, by the kernel's word.</summary>
-    /// <param name="except">A child that the runtime has started, and whose status it takes itself; 0: there is none any more.</param>
+    /// <summary>Reaps the children that have exited. Returns false if the kernel reports that no children remain.</summary>
+    /// <param name="except">A child that must not be reaped because the .NET runtime started it and reaps it itself, or 0 for none.</param>
     public static bool AreLeft(int except)
     {
         var info = stackalloc byte[SignalInfoBytes];
@@ -38,10 +38,10 @@ internal static unsafe partial class Descendants
         }
     }
 
-    /// <summary>Returns when none is left.</summary>
-    /// <param name="asks">Asks them first, by SIGTERM.</param>
-    /// <param name="isOver">From then on they are killed.</param>
-    /// <param name="except">As for <see cref="AreLeft"/>.</param>
+    /// <summary>Terminates all descendants and returns when none remain.</summary>
+    /// <param name="asks">Whether to send SIGTERM first.</param>
+    /// <param name="isOver">Returns true once the remaining descendants must be killed with SIGKILL.</param>
+    /// <param name="except">A child that must not be reaped, as in <see cref="AreLeft"/>.</param>
     public static void End(bool asks, Func<bool> isOver, int except = 0)
     {
         var pause = FirstPause;
@@ -55,7 +55,7 @@ internal static unsafe partial class Descendants
         }
     }
 
-    /// <summary>Sends a signal to each of them, and to none that got a number of theirs since.</summary>
+    /// <summary>Sends a signal to every descendant. Uses a pidfd and rechecks the process identity, so that a reused process id is never signalled.</summary>
     public static void Signal(int signal)
     {
         foreach (var process in Living())

@@ -8,22 +8,22 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>What to run under a lock.</summary>
-/// <param name="Lock">Name of the lock.</param>
-/// <param name="Group">Folder of the <see cref="Keeper.Processes.ControlGroup"/> for it; null: there is none.</param>
+/// <summary>A request to the guard process to run a command under a lock.</summary>
+/// <param name="Lock">The name of the lock.</param>
+/// <param name="Group">The directory of the command's <see cref="Keeper.Processes.ControlGroup"/>, or null if it has none.</param>
 /// <param name="Words">The program and its arguments.</param>
 internal sealed record LockedWork(string Lock, ulong Token, string? Group, IReadOnlyList<string> Words);
 
-/// <summary>How a command ended.</summary>
-/// <param name="ExitCode">128 and the signal where one ended it.</param>
-/// <param name="IsOver">It was killed because the time for it had run out.</param>
-/// <param name="Refusal">Why it could not be started; null: it was.</param>
+/// <summary>The result of a command that ran under a lock.</summary>
+/// <param name="ExitCode">The exit code, or 128 plus the signal number if a signal ended the command.</param>
+/// <param name="IsOver">Whether the command was killed because its deadline expired.</param>
+/// <param name="Refusal">The reason why the command could not be started, or null if it was started.</param>
 internal sealed record CommandOutcome(int ExitCode, bool IsOver = false, string? Refusal = null);
 
-/// <summary>What <c>mbr lock run</c> and the process that watches over its command (<see cref="CommandGuard"/>) say to each other.</summary>
+/// <summary>The socket connection between <c>mbr lock run</c> and the guard process (<see cref="CommandGuard"/>) that supervises its command.</summary>
 /// <remarks>
-/// First the time and the connections of <c>mbr</c>, then the command; later perhaps that it shall end. The answer is its outcome.
-/// As long as the other one has these connections too, the death of <c>mbr</c> does not tell the daemon that the lock is free.
+/// <c>mbr</c> sends the descriptors of the shared deadline and of its connections, then the command, and optionally a termination request later. The guard replies with the outcome.
+/// While the guard holds these connections open, the daemon does not release the lock even if <c>mbr</c> dies.
 /// </remarks>
 internal sealed unsafe partial class GuardLink : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed unsafe partial class GuardLink : IDisposable
     private readonly BinaryReader _reader;
     private readonly BinaryWriter _writer;
 
-    /// <param name="descriptor">Of one end of the connection; closed with this object.</param>
+    /// <param name="descriptor">The file descriptor of one end of the connection. It is closed when this object is disposed.</param>
     public GuardLink(int descriptor)
     {
         Posix.KeepFromChildren(descriptor);
@@ -45,26 +45,26 @@ internal sealed unsafe partial class GuardLink : IDisposable
         (_reader, _writer) = (new BinaryReader(stream), new BinaryWriter(stream));
     }
 
-    /// <summary>The process of the other end, where it was started here.</summary>
+    /// <summary>The process id of the guard. Set only on the side that started the guard.</summary>
     public int ProcessId { get; private init; }
 
-    /// <summary>Stands for that process, whoever gets its number later.</summary>
+    /// <summary>A pidfd for the guard process, which stays safe to use even if the process id is reused.</summary>
     private int ProcessDescriptor { get; init; } = -1;
 
     private int Descriptor => (int)_socket.Handle;
 
-    /// <summary>Starts the process of the other end, which waits for a command.</summary>
-    /// <param name="program">The file of <c>mbr</c>.</param>
-    /// <exception cref="IOException">The kernel gives no connection.</exception>
-    /// <exception cref="System.ComponentModel.Win32Exception">It cannot be started.</exception>
+    /// <summary>Starts the guard process, which then waits for a command.</summary>
+    /// <param name="program">The path of the <c>mbr</c> executable.</param>
+    /// <exception cref="IOException">The socket pair cannot be created.</exception>
+    /// <exception cref="System.ComponentModel.Win32Exception">The guard process cannot be started.</exception>
     public static GuardLink Start(string program)
     {
         var ends = stackalloc int[2];
-        if (SocketPair(UnixFamily, StreamSocket, 0, ends) != 0) throw new IOException($"no connection to a process of its own: {Posix.Describe(Posix.Errno)}");
+        if (SocketPair(UnixFamily, StreamSocket, 0, ends) != 0) throw new IOException($"cannot create a socket pair for the lock guard process: {Posix.Describe(Posix.Errno)}");
         Posix.KeepFromChildren(ends[0]);
         try
         {
-            using var process = Process.Start(new ProcessStartInfo(program, [CommandGuard.Verb, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;   // null only with a shell
+            using var process = Process.Start(new ProcessStartInfo(program, [CommandGuard.Verb, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;   // Null only with UseShellExecute.
             return new GuardLink(ends[0]) { ProcessId = process.Id, ProcessDescriptor = Posix.OpenProcess(process.Id) };
         }
         catch
@@ -78,7 +78,7 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
     }
 
-    /// <summary>Every socket that this process has open, but for standard input and outputs and this link.</summary>
+    /// <summary>Returns the descriptors of all open sockets of this process, except the standard streams and this connection.</summary>
     public IReadOnlyList<int> OpenSockets()
     {
         var sockets = new List<int>();
@@ -91,8 +91,8 @@ internal sealed unsafe partial class GuardLink : IDisposable
         return sockets;
     }
 
-    /// <summary>Has a command started, which is killed when its time is over.</summary>
-    /// <exception cref="IOException">The other process is gone.</exception>
+    /// <summary>Asks the guard to start a command and to kill it when its deadline expires.</summary>
+    /// <exception cref="IOException">The guard process has exited.</exception>
     public void Run(LockedWork work, CommandTime time)
     {
         PassedDescriptors.Send(Descriptor, [1], [time.Descriptor, .. OpenSockets()]);
@@ -103,13 +103,13 @@ internal sealed unsafe partial class GuardLink : IDisposable
         foreach (var word in work.Words) _writer.Write(word);
     }
 
-    /// <summary>Whoever froze the other process may have forgotten it, and one day nobody would be there for the command.</summary>
+    /// <summary>Sends SIGCONT to the guard. If the guard was stopped and never resumed, it could not kill the command when needed.</summary>
     public void Thaw()
     {
         if (ProcessDescriptor >= 0) Posix.Signal(ProcessDescriptor, SignalContinue);
     }
 
-    /// <summary>Has the command asked to end. One that has ended hears nothing.</summary>
+    /// <summary>Asks the guard to send SIGTERM to the command. Has no effect if the command has already exited.</summary>
     public void End()
     {
         try
@@ -118,11 +118,11 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
         catch (IOException)
         {
-            // Its end is in the outcome.
+            // The guard has already exited. ReadOutcome reports the result.
         }
     }
 
-    /// <summary>Waits for the end of the command. Null: whoever watched over it is gone.</summary>
+    /// <summary>Waits for the command to finish. Returns null if the guard exited without sending an outcome.</summary>
     public CommandOutcome? ReadOutcome()
     {
         try
@@ -136,10 +136,10 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
     }
 
-    /// <summary>Waits for a command. Null: there will be none.</summary>
+    /// <summary>Waits in the guard for a command to run. Returns null if <c>mbr</c> closed the connection without sending one.</summary>
     public (LockedWork Work, CommandTime Time)? ReadWork()
     {
-        var passed = new List<int>();   // the connections stay open until this process ends
+        var passed = new List<int>();   // The received connections stay open until this process exits.
         try
         {
             if (PassedDescriptors.Receive(Descriptor, stackalloc byte[1], passed) == 0) return null;
@@ -153,7 +153,7 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
     }
 
-    /// <summary>Waits so long for <see cref="End"/>. Null: it did not come; false: nobody is there any more.</summary>
+    /// <summary>Waits in the guard for a termination request (<see cref="End"/>). Returns true if one arrived, null on timeout, and false if <c>mbr</c> has closed the connection.</summary>
     public bool? IsAsked(TimeSpan limit)
     {
         try
@@ -166,7 +166,7 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
     }
 
-    /// <summary>Says how the command ended.</summary>
+    /// <summary>Sends the command's outcome from the guard to <c>mbr</c>.</summary>
     public void Answer(CommandOutcome outcome)
     {
         try
@@ -177,7 +177,7 @@ internal sealed unsafe partial class GuardLink : IDisposable
         }
         catch (IOException)
         {
-            // Nobody is there to hear it.
+            // mbr has exited, so there is no receiver for the outcome.
         }
     }
 

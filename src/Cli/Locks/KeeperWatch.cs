@@ -6,8 +6,8 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>The keeper of this machine as one more that ends a command when its time is over, or nobody is there for it any more.</summary>
-/// <remarks>It can do so only for a command that has a group: it gets the open file by which the kernel ends that, and nothing else.</remarks>
+/// <summary>Registers a locked command with this node's keeper (the privileged resource executor). As an extra safeguard, the keeper kills the command when its deadline expires or its supervising processes are gone.</summary>
+/// <remarks>This works only for a command that has its own cgroup. The keeper's only access to the command is the open cgroup kill file.</remarks>
 internal sealed class KeeperWatch : IDisposable
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
@@ -16,12 +16,12 @@ internal sealed class KeeperWatch : IDisposable
     {
     }
 
-    /// <summary>The keeper has ended, or refused.</summary>
-    public bool IsGone => _socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);   // it says nothing, so this is its end
+    /// <summary>Whether the keeper has exited or rejected the registration.</summary>
+    public bool IsGone => _socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);   // The keeper never writes, so a readable socket means that it was closed.
 
-    /// <summary>Hands a group over. Null: no keeper is there, or it is not the machine's.</summary>
-    /// <param name="path">The keeper's socket.</param>
-    /// <param name="connections">Stay open until the group is empty, as with <see cref="GuardLink"/>.</param>
+    /// <summary>Registers a cgroup with the keeper. Returns null if no keeper is listening, or if the listener runs as neither root nor the current user.</summary>
+    /// <param name="path">The path of the keeper's socket.</param>
+    /// <param name="connections">The daemon connections, which the keeper holds open until the cgroup is empty (see <see cref="GuardLink"/>).</param>
     public static KeeperWatch? TryStart(string path, ControlGroup group, CommandTime time, IReadOnlyList<int> connections)
     {
         if (!File.Exists(path)) return null;
@@ -38,7 +38,7 @@ internal sealed class KeeperWatch : IDisposable
         }
         catch (Exception e) when (e is SocketException or IOException or UnauthorizedAccessException)
         {
-            // It is just starting or ending, or this kernel cannot end a group at one blow.
+            // The keeper is starting or stopping, or this kernel cannot kill a whole cgroup at once.
         }
 
         watch.Dispose();

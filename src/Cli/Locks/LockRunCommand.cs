@@ -7,23 +7,23 @@ namespace Membership.Cli.Locks;
 /// <summary><c>mbr lock run</c>: runs a command while a lock is held.</summary>
 internal static class LockRunCommand
 {
-    /// <summary>A wait that takes longer is explained, where somebody watches.</summary>
+    /// <summary>If acquiring the lock takes longer than this, the reason is printed, provided that a user is watching standard error.</summary>
     private static readonly TimeSpan ExplainAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var name = LockWords.NameArgument("Of the lock; 1 to 255 bytes.");
-        var command = new Argument<string[]>("COMMAND") { Description = "What to run, behind \"--\", with its arguments. MBR_LOCK and MBR_LOCK_TOKEN are in its environment.", Arity = ArgumentArity.OneOrMore };
-        var wait = new Option<string>("--wait") { Description = "Give up after this time (0: unless it is free at once; default: wait without limit).", HelpName = "DURATION" };
-        var shared = new Option<bool>("--shared") { Description = "Together with others that say --shared." };
-        return new Command("run", "Run a command while nobody else has a lock. Exits with its code; 75 when the lock was not obtained, or was lost and the command killed.") { name, command, wait, shared }
+        var name = LockWords.NameArgument("The name of the lock, 1 to 255 bytes.");
+        var command = new Argument<string[]>("COMMAND") { Description = "The command and its arguments, after \"--\". The environment variables MBR_LOCK and MBR_LOCK_TOKEN are set for it.", Arity = ArgumentArity.OneOrMore };
+        var wait = new Option<string>("--wait") { Description = "How long to wait for the lock (0: fail unless it is free now; default: no limit).", HelpName = "DURATION" };
+        var shared = new Option<bool>("--shared") { Description = "Acquire the lock in shared mode, so that other --shared commands can run at the same time." };
+        return new Command("run", "Run a command while holding a cluster-wide lock. Exits with the command's exit code, or with 75 if the lock was not acquired, or was lost and the command was killed.") { name, command, wait, shared }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 TimeSpan? limit = parse.GetValue(wait) is null ? null : Values.Duration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
                 var wanted = parse.GetRequiredValue(name);
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                using var guard = GuardLink.Start(Path.Combine(host.ProgramFolder, "mbr"));   // it is there when the lock is
+                using var guard = GuardLink.Start(Path.Combine(host.ProgramFolder, "mbr"));   // Start the guard first, so that it is ready when the lock is granted.
                 await using var held = await AcquireAsync(context, daemon, wanted, parse.GetValue(shared), limit, cancellationToken);
                 using var locked = new LockedCommand(held, guard, host.Environment("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeper);
                 return await locked.RunAsync(parse.GetRequiredValue(command), cancellationToken);
@@ -37,7 +37,7 @@ internal static class LockRunCommand
         using var over = new CancellationTokenSource(limit ?? Timeout.InfiniteTimeSpan, context.Host.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, over.Token);
         var waiting = isShared ? daemon.Locks.AcquireReaderAsync(name, either.Token) : daemon.Locks.AcquireAsync(name, either.Token);
-        _ = waiting.MayBeAbandoned();   // if the explanation fails
+        _ = waiting.MayBeAbandoned();   // The task is never awaited if printing the reason throws.
         try
         {
             if (context.Host.ErrorIsWatched && await Task.WhenAny(waiting, Task.Delay(ExplainAfter, context.Host.Time, either.Token)) != waiting && !either.IsCancellationRequested)
@@ -53,13 +53,13 @@ internal static class LockRunCommand
     private static async Task<CliException> NotObtainedAsync(CommandContext context, MembershipClient daemon, string name, CancellationToken cancellationToken) =>
         new(ErrorCatalogue.NotObtained, ("detail", await WhyAsync(context, daemon, name, cancellationToken)));
 
-    /// <summary>One sentence about who has a lock, or why nobody gets it.</summary>
+    /// <summary>Describes in one sentence who holds a lock or why it cannot be granted.</summary>
     private static async Task<string> WhyAsync(CommandContext context, MembershipClient daemon, string name, CancellationToken cancellationToken)
     {
         var list = await context.WithinTimeoutAsync("reading the lock", token => daemon.Locks.ListAsync(name, token), cancellationToken);
         var names = await GroupCommands.NamesAsync(context, daemon, cancellationToken);
-        if (!list.Quorate) return $"no locks are given here: {LockWords.Standstill(list, names)}";
+        if (!list.Quorate) return $"this node cannot grant locks: {LockWords.Standstill(list, names)}";
         if (list.Locks is [{ Holders: [_, ..] holders }]) return $"lock {name} is held on {string.Join(", ", holders.Select(holder => LockWords.Node(holder, names)).Distinct())}";
-        return list.Clear ? $"others wait for lock {name}" : $"a node that is gone may have lock {name} still";
+        return list.Clear ? $"other clients are waiting for lock {name}" : $"a lost node may still hold lock {name}";
     }
 }

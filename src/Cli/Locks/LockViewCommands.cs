@@ -6,25 +6,25 @@ using Membership.V1;
 
 namespace Membership.Cli.Locks;
 
-/// <summary><c>mbr lock list</c>, <c>show</c> and <c>waits</c>: who has which lock, and who waits for whom.</summary>
+/// <summary><c>mbr lock list</c>, <c>show</c> and <c>waits</c>: display lock holders, waiters and the wait-for relations between them.</summary>
 internal static class LockViewCommands
 {
     /// <summary>Builds <c>lock list</c>.</summary>
     public static Command List(CliHost host)
     {
-        var name = LockWords.NameArgument("Only this lock (default: all).", ArgumentArity.ZeroOrOne);
-        return View(host, new Command("list", "List the locks with who has and who wants them. With a name: exits 4 when nobody does.") { name }, parse => parse.GetValue(name), DrawList);
+        var name = LockWords.NameArgument("Show only this lock (default: all locks).", ArgumentArity.ZeroOrOne);
+        return View(host, new Command("list", "List locks with their holders and waiters. If a name is given, exits 4 when that lock has neither.") { name }, parse => parse.GetValue(name), DrawList);
     }
 
     /// <summary>Builds <c>lock show</c>.</summary>
     public static Command Show(CliHost host)
     {
-        var name = LockWords.NameArgument("Of the lock.");
-        return View(host, new Command("show", "Show all programs at one lock, and its value. Exits 4 when there is none.") { name }, parse => parse.GetRequiredValue(name), DrawOne);
+        var name = LockWords.NameArgument("The name of the lock.");
+        return View(host, new Command("show", "Show the holders, waiters and value of one lock. Exits 4 if the lock is not in use.") { name }, parse => parse.GetRequiredValue(name), DrawOne);
     }
 
     /// <summary>Builds <c>lock waits</c>.</summary>
-    public static Command Waits(CliHost host) => View(host, new Command("waits", "Show who waits for whom, name by name."), static _ => null, DrawWaits, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => Wants(holder)));
+    public static Command Waits(CliHost host) => View(host, new Command("waits", "Show which clients are waiting for each lock, and which clients hold it."), static _ => null, DrawWaits, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => Wants(holder)));
 
     private static Command View(CliHost host, Command command, Func<ParseResult, string?> nameOf, Func<IReadOnlyList<LockStatus>, Dictionary<uint, string>, Table> draw, Func<LockStatus, bool>? isShown = null) =>
         command.WithDaemon(host, async (context, parse, cancellationToken) =>
@@ -60,7 +60,7 @@ internal static class LockViewCommands
         {
             foreach (var place in each.Holders)
             {
-                var state = place.Lost ? "lost" : Wants(place) ? $"has it, wants {LockWords.Word(place.Wants)}" : place.Keeps ? "has it, gives it back when asked" : "has it";
+                var state = place.Lost ? "lost" : Wants(place) ? $"held, converting to {LockWords.Word(place.Wants)}" : place.Keeps ? "held, released on request" : "held";
                 table.Row(
                     new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)), new Span(state), new Span(place.Token > 0 ? place.Token.ToString(CultureInfo.InvariantCulture) : "-"),
                     new Span(place == each.Holders[0] ? ValueOf(each) : ""));
@@ -70,7 +70,7 @@ internal static class LockViewCommands
             {
                 table.Row(
                     new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)),
-                    new Span(place.Election ? "standby" : "waits"), new Span("-"), new Span(""));
+                    new Span(place.Election ? "standby" : "waiting"), new Span("-"), new Span(""));
             }
         }
 
@@ -79,7 +79,7 @@ internal static class LockViewCommands
 
     private static Table DrawWaits(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
     {
-        var table = new Table("PROGRAM", "WAITS FOR", "WHICH HAS");
+        var table = new Table("PROGRAM", "WAITS FOR", "HELD BY");
         foreach (var each in locks)
         {
             foreach (var place in each.Holders.Where(Wants).Concat(each.Waiting))
@@ -96,20 +96,20 @@ internal static class LockViewCommands
 
     private static bool Wants(LockPlace holder) => holder.Wants != LockMode.Unspecified;
 
-    /// <summary>As text where it is one, else in hexadecimal.</summary>
+    /// <summary>Formats the lock's value as text if it is printable UTF-8, otherwise in hexadecimal.</summary>
     private static string ValueOf(LockStatus status)
     {
         var text = status.Value.ToStringUtf8();
         var isText = !text.Any(static letter => char.IsControl(letter) || letter == '\uFFFD');
-        return (isText ? text : Convert.ToHexStringLower(status.Value.Span)) + (status.InDoubt ? " (in doubt: a program was lost that could have changed it)" : "");
+        return (isText ? text : Convert.ToHexStringLower(status.Value.Span)) + (status.InDoubt ? " (in doubt: a client that could have changed it was lost)" : "");
     }
 
     private static Screen Explain(Screen screen, ListLocksResponse list, Dictionary<uint, string> names, Terminal terminal)
     {
         var bar = Symbols.Of(terminal).Bar;
-        if (!list.Quorate) screen.Line(new Span($" {bar} no locks are given here: {LockWords.Standstill(list, names)}. This is the last it knew.", Tone.Warning));
+        if (!list.Quorate) screen.Line(new Span($" {bar} this node cannot grant locks: {LockWords.Standstill(list, names)}. The table shows the last known state.", Tone.Warning));
         foreach (var circle in Client.LockWaits.Circles(list.Locks)) screen.Line(new Span($" {bar} {LockWords.Circle(circle, names)}", Tone.Warning));
-        if (list.Quorate && !list.Clear) screen.Line(new Span($" {bar} a node that is gone may have locks still: theirs, and those that look free, wait until its time is over.", Tone.Warning));
+        if (list.Quorate && !list.Clear) screen.Line(new Span($" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.", Tone.Warning));
         return screen;
     }
 
@@ -140,7 +140,7 @@ internal static class LockViewCommands
         json.WriteString("mode", LockWords.Word(place.Mode));
         if (Wants(place)) json.WriteString("wants", LockWords.Word(place.Wants));
         json.WriteNumber("token", place.Token);
-        json.WriteString("token_text", place.Token.ToString(CultureInfo.InvariantCulture));   // jq and JavaScript round the number
+        json.WriteString("token_text", place.Token.ToString(CultureInfo.InvariantCulture));   // jq and JavaScript round large numbers, so also write the token as a string.
         json.WriteNumber("slots", place.Slots);
         json.WriteBoolean("keeps", place.Keeps);
         json.WriteBoolean("lost", place.Lost);

@@ -4,38 +4,38 @@ using Membership.V1;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>Locks in the words of <c>mbr</c>.</summary>
+/// <summary>Formats locks, lock holders and lock modes for the output of <c>mbr</c>.</summary>
 internal static class LockWords
 {
     private const int NameBytesMax = 255;
 
-    /// <summary>The name of a lock on a command line. In a script it is often a variable that turns out empty.</summary>
+    /// <summary>Creates the lock name argument and validates its length. In scripts the name often comes from a variable that turns out to be empty.</summary>
     public static Argument<string> NameArgument(string description, ArgumentArity? arity = null)
     {
         var name = new Argument<string>("NAME") { Description = description, Arity = arity ?? ArgumentArity.ExactlyOne };
         name.Validators.Add(static given =>
         {
             if (given.Tokens is [{ Value: var text }] && Encoding.UTF8.GetByteCount(text) is var bytes and not (> 0 and <= NameBytesMax))
-                given.AddError($"the name of a lock has 1 to {NameBytesMax} bytes, and this one has {bytes}");
+                given.AddError($"a lock name must be 1 to {NameBytesMax} bytes long, but this one is {bytes} bytes");
         });
         return name;
     }
 
-    /// <summary>Why this daemon gives no locks.</summary>
+    /// <summary>Describes why the daemon cannot grant locks at the moment.</summary>
     public static string Standstill(ListLocksResponse list, Dictionary<uint, string> names) =>
-        list.Behind ? "this node joined a moment ago, and is still being told who has which"
-        : list.Awaits.Count == 0 ? "this side has no quorum"
-        : $"{string.Join(", ", list.Awaits.Select(node => Name(node, names)))} has not said what it knows of them; a version without locks never does";
+        list.Behind ? "it has just joined and is still receiving the lock table"
+        : list.Awaits.Count == 0 ? "its partition has no quorum"
+        : $"it is waiting for the lock state of {string.Join(", ", list.Awaits.Select(node => Name(node, names)))}; a version without lock support never sends it";
 
     public static string Node(LockPlace place, Dictionary<uint, string> names) => $"{Name(place.Node, names)}{(place.Lost ? " (lost)" : "")}";
 
-    /// <summary>One program, as <c>lock release</c> and other lines name it.</summary>
+    /// <summary>Formats a client as <c>node/session</c>, the form used in the output of all lock commands.</summary>
     public static string Program(LockPlace place, Dictionary<uint, string> names) => $"{Name(place.Node, names)}/{place.Session}";
 
-    /// <summary>Programs that wait for each other.</summary>
+    /// <summary>Describes a deadlock: a cycle of clients that wait for each other.</summary>
     public static string Circle(IReadOnlyList<Client.LockWait> circle, Dictionary<uint, string> names) =>
-        $"{string.Join(", ", circle.Select(wait => $"{Name(wait.Program.Node, names)}/{wait.Program.Session} waits for {wait.Name}, which {Name(wait.Holder.Node, names)}/{wait.Holder.Session} has"))}: a circle. "
-        + "If all this is for the same work it never ends by itself: mbr lock release takes one of them away.";
+        $"possible deadlock: {string.Join(", ", circle.Select(wait => $"{Name(wait.Program.Node, names)}/{wait.Program.Session} waits for {wait.Name} held by {Name(wait.Holder.Node, names)}/{wait.Holder.Session}"))}. "
+        + "If each client holds and waits within the same task, this will not resolve by itself. Use mbr lock release to revoke one of the locks.";
 
     public static string Mode(LockPlace place) => place.Slots > 1 ? $"one of {place.Slots}" : Word(place.Mode);
 

@@ -5,29 +5,29 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>A command that runs as long as a lock is held, and ends with all that it has started before anybody else can have it.</summary>
+/// <summary>Runs a command while a lock is held. The command and all its descendants are terminated before another client can acquire the lock.</summary>
 /// <remarks>
-/// This process renews the time of the command while the lock is held. Who reads that time ends the command when it is over, each by itself: <see cref="CommandGuard"/>, the keeper where it
-/// can (<see cref="KeeperWatch"/>), and this process when the guard is gone.
+/// This process keeps extending the command's deadline while the lock is held. Three parties independently kill the command when the deadline expires:
+/// <see cref="CommandGuard"/>, the keeper if it is available (<see cref="KeeperWatch"/>), and this process if the guard has died.
 /// </remarks>
-/// <param name="keeper">Socket of the keeper.</param>
+/// <param name="keeper">The path of the keeper's socket.</param>
 internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keeper) : IDisposable
 {
-    /// <summary>Where the keeper of a machine listens for commands.</summary>
+    /// <summary>The default socket on which a node's keeper accepts registrations of locked commands.</summary>
     public const string DefaultKeeper = "/run/membership-keeper.commands";
 
     private const string GroupKind = "mbr-lock-";
 
-    /// <summary>Time is renewed when this part of it has passed.</summary>
+    /// <summary>The deadline is renewed after the remaining lease time divided by this number has passed.</summary>
     private const int RenewShare = 8;
 
-    /// <summary>Exit code of a command that SIGKILL ended.</summary>
+    /// <summary>The exit code of a command that was killed with SIGKILL.</summary>
     private const int Killed = 128 + 9;
 
     private static readonly TimeSpan RenewPauseMin = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan RenewPauseMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>A command that was asked to end, and a guard that does not see to it.</summary>
+    /// <summary>The time after a termination request at which this process kills the command itself, because the guard has failed to do so.</summary>
     private static readonly TimeSpan EndMax = CommandGuard.EndMax + CommandGuard.RemainsMax + TimeSpan.FromSeconds(1);
 
     private readonly CommandTime _time = CommandTime.Create();
@@ -35,17 +35,17 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
     private KeeperWatch? _keeper;
     private long _keeperAt;
 
-    /// <summary>Returns its exit code: 128 and the signal where one ended it.</summary>
+    /// <summary>Runs the command and returns its exit code, or 128 plus the signal number if a signal ended it.</summary>
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="stop">Asks it to end.</param>
-    /// <exception cref="CliException">It cannot be started, or the lock was lost.</exception>
+    /// <param name="stop">Requests graceful termination of the command.</param>
+    /// <exception cref="CliException">The command cannot be started, or the lock was lost.</exception>
     public async Task<int> RunAsync(IReadOnlyList<string> command, CancellationToken stop)
     {
-        Descendants.Keep();   // those of a guard that is killed
+        Descendants.Keep();   // Adopt the guard's descendants if the guard is killed.
         Renew();
         guard.Run(new LockedWork(held.Name, held.FencingToken, _group?.Path, command), _time);
 
-        // The read blocks as long as the command runs. With one processor it would occupy the only pool thread, which renews the time.
+        // The read blocks while the command runs, so use a dedicated thread. With one CPU it would block the only pool thread, which renews the deadline.
         var ended = Task.Factory.StartNew(guard.ReadOutcome, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
             .MayBeAbandoned();
         await RenewAsync(ended, stop);
@@ -63,7 +63,7 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
         _time.Dispose();
     }
 
-    /// <summary>Returns when the command has ended, or has to be killed from here.</summary>
+    /// <summary>Renews the deadline periodically. Returns when the command has exited or must be killed by this process.</summary>
     private async Task RenewAsync(Task ended, CancellationToken stop)
     {
         var killAt = long.MaxValue;
@@ -90,11 +90,11 @@ internal sealed class LockedCommand(HeldLock held, GuardLink guard, string keepe
 
     private void Renew()
     {
-        var now = Stopwatch.GetTimestamp();   // read first: a stall between the two readings must not extend the command's time
+        var now = Stopwatch.GetTimestamp();   // Read the clock first, so that a stall between the two reads cannot extend the deadline.
         _time.Write(now + (long)(held.Left.TotalSeconds * Stopwatch.Frequency));
         guard.Thaw();
         if (_group is null || _keeper is { IsGone: false } || CommandTime.Until(_keeperAt) > TimeSpan.Zero) return;
-        _keeperAt = CommandTime.After(RenewPauseMax);   // one that refuses will do so again
+        _keeperAt = CommandTime.After(RenewPauseMax);   // Limit retries, because a keeper that rejected the registration will reject it again.
         _keeper?.Dispose();
         _keeper = KeeperWatch.TryStart(keeper, _group, _time, guard.OpenSockets());
     }

@@ -9,7 +9,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Page;
 
-/// <summary>Serves the page to browsers of this machine that know the secret, and does what they ask for through the daemon, so that its roles and its audit log hold.</summary>
+/// <summary>Serves the cluster web page to local browsers that present the access token. All actions go through the daemon's API, so its roles and audit log apply.</summary>
 internal sealed class OwnPage : IDisposable
 {
     private const int SecretBytes = 16;
@@ -24,13 +24,13 @@ internal sealed class OwnPage : IDisposable
 
     private OwnPage(PageListener listener, MembershipClient daemon) => (_listener, _daemon) = (listener, daemon);
 
-    /// <summary>Where it is. Who knows only that sees nothing.</summary>
+    /// <summary>The page's URL without the access token. It grants no access.</summary>
     public string Address => $"http://{_listener.Authority}/";
 
-    /// <summary>What a browser is to open. Whoever has it can do what this user can.</summary>
+    /// <summary>The URL to open in a browser, including the access token. Anyone who has it can act with this user's permissions.</summary>
     public string AddressWithSecret => $"{Address}#{_secret}";
 
-    /// <summary>Listens on a port of 127.0.0.1; 0: a free one.</summary>
+    /// <summary>Starts listening on 127.0.0.1. Port 0 selects a free port.</summary>
     public static OwnPage Open(MembershipClient daemon, int port)
     {
         try
@@ -43,7 +43,7 @@ internal sealed class OwnPage : IDisposable
         }
     }
 
-    /// <summary>Serves until it is cancelled.</summary>
+    /// <summary>Serves requests until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => _listener.RunAsync(AnswerAsync, cancellationToken);
 
     public void Dispose() => _listener.Dispose();
@@ -54,17 +54,17 @@ internal sealed class OwnPage : IDisposable
         {
             if (!IsMeant(request))
                 await response.SendAsync(
-                    HttpStatusCode.MisdirectedRequest, "this page is served under its own address only", cancellationToken);
+                    HttpStatusCode.MisdirectedRequest, "the Host or Origin header does not match this page's address", cancellationToken);
             else if (request.Method == "GET" && PageFiles.Find(request.Path) is var (text, type))
                 await response.SendAsync(HttpStatusCode.OK, text, type, cancellationToken);
             else if (!KnowsSecret(request))
-                await response.SendAsync(HttpStatusCode.Forbidden, "open the whole address that mbr page has printed", cancellationToken);
+                await response.SendAsync(HttpStatusCode.Forbidden, "the access token is missing or wrong; open the full URL that mbr page printed", cancellationToken);
             else
                 await AskDaemonAsync(request, response, cancellationToken);
         }
         catch (MembershipException refused)
         {
-            // An event stream just ends: the page reports the silence and reconnects.
+            // An event stream that has already started simply ends. The page then shows that updates have stopped, and reconnects.
             if (!response.HasStarted) await response.SendAsync(HttpStatusCode.Conflict, refused.Message, cancellationToken);
         }
     }
@@ -90,15 +90,15 @@ internal sealed class OwnPage : IDisposable
                 await DoAsync(response, asked, request.Parameter("era"), request.Parameter("place"), cancellationToken);
                 break;
             default:
-                await response.SendAsync(HttpStatusCode.NotFound, "there is no such page", cancellationToken);
+                await response.SendAsync(HttpStatusCode.NotFound, "page not found", cancellationToken);
                 break;
         }
     }
 
-    /// <summary>Neither by a name that somebody else has point here, nor from another site's page.</summary>
+    /// <summary>Checks the Host and Origin headers, to reject DNS rebinding and requests from other sites.</summary>
     private bool IsMeant(PageRequest request)
     {
-        var own = new Uri(Address).Authority;   // without the port if that is 80, as browsers send it
+        var own = new Uri(Address).Authority;   // Omits port 80, as browsers do.
         return request.Headers.GetValueOrDefault("Host") == own
             && (!request.Headers.TryGetValue("Origin", out var origin) || origin == $"http://{own}");
     }
@@ -129,7 +129,7 @@ internal sealed class OwnPage : IDisposable
         if ($"{now.Era}" != era || $"{now.Place}" != place)
         {
             await response.SendAsync(
-                HttpStatusCode.Conflict, "The cluster has changed since that answer. Ask again what would happen.", cancellationToken);
+                HttpStatusCode.Conflict, "The cluster has changed since this what-if result was computed. Run the what-if again.", cancellationToken);
             return;
         }
 
@@ -144,7 +144,7 @@ internal sealed class OwnPage : IDisposable
         await response.SendAsync(HttpStatusCode.OK, "done", cancellationToken);
     }
 
-    /// <summary>What an operator would type for all of it; empty: a part of it nobody can do.</summary>
+    /// <summary>Builds the <c>mbr</c> command line that applies all the what-if changes. Returns an empty string if any of them is not an operator action.</summary>
     private async Task<string> CommandAsync(SimulateRequest asked, CancellationToken cancellationToken)
     {
         var table = await _daemon.Resources.ListAsync(cancellationToken);

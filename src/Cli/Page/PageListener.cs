@@ -4,15 +4,15 @@ using Membership.Daemon.Telemetry;
 
 namespace Membership.Cli.Page;
 
-/// <summary>An HTTP server on 127.0.0.1 that answers one request per connection, within the <see cref="PageLimits"/>.</summary>
-/// <remarks>Every local user can connect. <see cref="HttpListener"/> does not limit a request line, and Kestrel is not in mbr.</remarks>
+/// <summary>An HTTP server on 127.0.0.1 that handles one request per connection and enforces the <see cref="PageLimits"/>.</summary>
+/// <remarks>Any local user can connect, so input must be bounded. <see cref="HttpListener"/> does not limit the request line, and mbr does not include Kestrel.</remarks>
 internal sealed class PageListener : IDisposable
 {
     private const int DiscardedBytesMax = 64 * 1024;
 
     private readonly TcpListener _listener;
 
-    /// <summary>Starts to listen. Port 0 selects a free port.</summary>
+    /// <summary>Starts listening. Port 0 selects a free port.</summary>
     /// <exception cref="SocketException">The port is in use or privileged.</exception>
     public PageListener(int port)
     {
@@ -21,10 +21,10 @@ internal sealed class PageListener : IDisposable
         Authority = ((IPEndPoint)_listener.LocalEndpoint).ToString();
     }
 
-    /// <summary>Address and port, as a <c>Host</c> header names them.</summary>
+    /// <summary>The address and port in the form used by the <c>Host</c> header.</summary>
     public string Authority { get; }
 
-    /// <summary>Serves until it is cancelled. An exception from <paramref name="answer"/> stops the server and is rethrown.</summary>
+    /// <summary>Serves requests until cancelled. An exception from <paramref name="answer"/> stops the server and is rethrown.</summary>
     public async Task RunAsync(Func<PageRequest, PageResponse, CancellationToken, Task> answer, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -57,7 +57,7 @@ internal sealed class PageListener : IDisposable
             }
             catch (SocketException failed) when (failed.SocketErrorCode is SocketError.ConnectionAborted or SocketError.ConnectionReset)
             {
-                // The client gave up while it was queued.
+                // The client disconnected while it was in the accept queue.
             }
             catch (OperationCanceledException)
             {

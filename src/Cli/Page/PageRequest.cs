@@ -4,27 +4,27 @@ using Membership.Daemon.Telemetry;
 
 namespace Membership.Cli.Page;
 
-/// <summary>A request that breaks HTTP or one of the <see cref="PageLimits"/>.</summary>
+/// <summary>Thrown for a request that violates HTTP or exceeds one of the <see cref="PageLimits"/>.</summary>
 internal sealed class RefusedRequestException(HttpStatusCode status, string message) : Exception(message)
 {
-    /// <summary>The status of the response.</summary>
+    /// <summary>The HTTP status code to respond with.</summary>
     public HttpStatusCode Status { get; } = status;
 }
 
 /// <summary>An HTTP/1 request without a body.</summary>
-/// <param name="Method">As sent, for example <c>GET</c>.</param>
-/// <param name="Path">Without the query.</param>
-/// <param name="Query">Decoded parameters in their order. A name may occur several times.</param>
-/// <param name="Headers">By name, ignoring case. The values of a repeated header are joined with commas.</param>
+/// <param name="Method">The HTTP method as sent, for example <c>GET</c>.</param>
+/// <param name="Path">The request path without the query string.</param>
+/// <param name="Query">The decoded query parameters in request order. A name may occur several times.</param>
+/// <param name="Headers">The headers by case-insensitive name. The values of a repeated header are joined with commas.</param>
 internal sealed record PageRequest(
     string Method, string Path, IReadOnlyList<(string Name, string Value)> Query, IReadOnlyDictionary<string, string> Headers)
 {
-    /// <summary>The first query parameter with this name, or null.</summary>
+    /// <summary>Returns the value of the first query parameter with this name, or null.</summary>
     public string? Parameter(string name) => Query.FirstOrDefault(each => each.Name == name).Value;
 
-    /// <summary>Reads the request line and the headers, and never keeps more of them than the limits allow.</summary>
+    /// <summary>Reads the request line and the headers, buffering no more than the limits allow.</summary>
     /// <exception cref="RefusedRequestException">The request is malformed, too large or has a body.</exception>
-    /// <exception cref="IOException">The client closed the connection first.</exception>
+    /// <exception cref="IOException">The client closed the connection before the request was complete.</exception>
     public static async Task<PageRequest> ReadAsync(Stream stream, CancellationToken cancellationToken)
     {
         var line = await ReadLineAsync(stream, PageLimits.RequestLineBytesMax, cancellationToken)

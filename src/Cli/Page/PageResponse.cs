@@ -4,10 +4,10 @@ using Membership.Daemon.Browser;
 
 namespace Membership.Cli.Page;
 
-/// <summary>Writes the one response of a connection.</summary>
+/// <summary>Writes the single HTTP response of a connection.</summary>
 internal sealed class PageResponse(Stream stream)
 {
-    /// <summary>The status line has been sent, so an error can no longer be reported to the client.</summary>
+    /// <summary>Whether the status line has been sent. After that, an error can no longer be reported to the client.</summary>
     public bool HasStarted { get; private set; }
 
     /// <summary>Sends a complete response.</summary>
@@ -25,7 +25,7 @@ internal sealed class PageResponse(Stream stream)
     public Task StartEventsAsync(CancellationToken cancellationToken) =>
         StartAsync(HttpStatusCode.OK, "text/event-stream", "X-Accel-Buffering: no\r\n", cancellationToken);
 
-    /// <summary>Appends to the body.</summary>
+    /// <summary>Appends text to the response body.</summary>
     public async Task WriteAsync(string text, CancellationToken cancellationToken) =>
         await stream.WriteAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
 

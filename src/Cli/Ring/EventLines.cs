@@ -5,32 +5,32 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>What the lines of the ring and those of a group have in common: the documented JSON, or text for people.</summary>
-/// <remarks>Form and order of the JSON fields are fixed: scripts and tests compare the lines byte for byte. What was added later stands at the end of a line.</remarks>
-/// <param name="lines">Where they go.</param>
-/// <param name="json">JSON instead of text.</param>
+/// <summary>The base class for printing ring and group events, one per line, as documented JSON or as human-readable text.</summary>
+/// <remarks>The format and order of the JSON fields are fixed, because scripts and tests compare lines byte for byte. New fields go at the end of a line.</remarks>
+/// <param name="lines">The buffer that receives the lines.</param>
+/// <param name="json">Whether to write JSON instead of text.</param>
 internal abstract class EventLines(LineBuffer lines, bool json)
 {
-    /// <summary>So much of a payload's digest is shown, bytes.</summary>
+    /// <summary>The number of bytes of a payload's SHA-256 digest that are printed.</summary>
     public const int ShaBytes = 8;
 
-    /// <summary>Where the lines go.</summary>
+    /// <summary>The buffer that receives the lines.</summary>
     protected LineBuffer Lines { get; } = lines;
 
-    /// <summary>They are JSON, not text.</summary>
+    /// <summary>Whether the output is JSON instead of text.</summary>
     protected bool IsJson { get; } = json;
 
-    /// <summary>Messages are shown with what they say.</summary>
+    /// <summary>Whether message lines include the payload.</summary>
     public bool WithPayload { get; init; }
 
-    /// <summary>Adds the last line of a stream whose reader was too slow.</summary>
-    /// <param name="cut">Where it can go on.</param>
-    /// <param name="boot">Of the daemon that counted; empty where it did not say.</param>
+    /// <summary>Writes the final line of a stream that the daemon disconnected because the reader was too slow.</summary>
+    /// <param name="cut">The disconnect notice, which contains the position to resume from.</param>
+    /// <param name="boot">The incarnation id of the daemon that the position belongs to. Empty if the daemon did not report it.</param>
     public void Cut(Cut cut, string boot = "")
     {
         if (!IsJson)
         {
-            Lines.Text($"-- cut off; resume after {cut.Resume}");
+            Lines.Text($"-- disconnected (reader too slow); resume after {cut.Resume}");
             return;
         }
         var line = Lines.BeginEvent("cut");
@@ -40,7 +40,7 @@ internal abstract class EventLines(LineBuffer lines, bool json)
         Lines.EndEvent();
     }
 
-    /// <summary>The beginning of a payload's digest: as the daemon told it, or of what really arrived.</summary>
+    /// <summary>Gets the leading bytes of a payload's digest. Uses the digest reported by the daemon if there is one, otherwise hashes the received payload.</summary>
     protected static void Digest(ReadOnlySpan<byte> told, ByteString payload, Span<byte> digest)
     {
         if (told.Length >= ShaBytes)
@@ -53,7 +53,7 @@ internal abstract class EventLines(LineBuffer lines, bool json)
         sha[..ShaBytes].CopyTo(digest);
     }
 
-    /// <summary>Writes a digest without making a string of it.</summary>
+    /// <summary>Writes a digest in hexadecimal without allocating a string.</summary>
     protected static void WriteDigest(Utf8JsonWriter line, ReadOnlySpan<byte> digest)
     {
         Span<byte> digits = stackalloc byte[ShaBytes * 2];
@@ -61,17 +61,17 @@ internal abstract class EventLines(LineBuffer lines, bool json)
         line.WriteString("sha256", digits);
     }
 
-    /// <summary>What a message says as the end of its line of text, where that is wanted.</summary>
+    /// <summary>Formats the payload as the end of a text line. Returns an empty string unless payloads were requested.</summary>
     protected string Said(ByteString payload) => WithPayload ? $"  {payload.ToStringUtf8()}" : "";
 
-    /// <summary>What a message says as the last field of its line of JSON, where that is wanted; any bytes may be in it.</summary>
+    /// <summary>Writes the payload as the last JSON field if payloads were requested. Uses base64, because a payload can contain any bytes.</summary>
     protected void WriteSaid(Utf8JsonWriter line, ByteString payload)
     {
         if (WithPayload)
             line.WriteBase64String("payload", payload.Span);
     }
 
-    /// <summary>The name of a node, or its number where none is known.</summary>
+    /// <summary>Returns the name of a node, or <c>#id</c> if the name is unknown.</summary>
     protected static string NodeName(uint node, IReadOnlyDictionary<uint, string> names) =>
         names.TryGetValue(node, out var name) && name.Length > 0 ? name : $"#{node}";
 }

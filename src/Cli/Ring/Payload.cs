@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>Payloads that anybody can make again from a seed and a number.</summary>
-/// <remarks>SplitMix64 (Steele, Lea, Flood: "Fast Splittable Pseudorandom Number Generators", 2014), eight bytes a step, little-endian.</remarks>
+/// <summary>Generates deterministic payloads that can be reproduced from a seed and a message number.</summary>
+/// <remarks>Uses SplitMix64 (Steele, Lea, Flood: "Fast Splittable Pseudorandom Number Generators", 2014). Each step yields eight bytes, little-endian.</remarks>
 internal static class Payload
 {
     private const ulong Golden = 0x9e3779b97f4a7c15;
 
-    /// <summary>Fills <paramref name="payload"/> with the bytes of message <paramref name="number"/> of the sequence <paramref name="seed"/>.</summary>
+    /// <summary>Fills <paramref name="payload"/> with the bytes of message <paramref name="number"/> in the sequence for <paramref name="seed"/>.</summary>
     public static void Fill(Span<byte> payload, ulong seed, ulong number)
     {
         var state = Mix(seed + Golden) ^ Mix(number * Golden);

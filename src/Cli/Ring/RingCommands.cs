@@ -4,23 +4,23 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary><c>mbr ring tail</c> and <c>mbr ring send</c>: the raw ordered ring for tools and tests.</summary>
+/// <summary><c>mbr ring tail</c> and <c>mbr ring send</c>: direct access to the totally ordered ring, for tools and tests.</summary>
 internal static class RingCommands
 {
-    /// <summary>Largest payload, bytes (membership.proto).</summary>
+    /// <summary>The maximum payload size in bytes (see membership.proto).</summary>
     public const int PayloadBytesMax = 16 * 1024 * 1024;
 
-    /// <summary>Most messages a second that can be asked for.</summary>
+    /// <summary>The maximum value of <c>--rate</c>, in messages per second.</summary>
     public const double RateMax = 10_000_000;
 
     /// <summary>Builds <c>ring tail</c>.</summary>
     public static Command Tail(CliHost host)
     {
-        var count = new Option<long>("--count") { Description = "Stop after that many messages (0: never).", HelpName = "N" };
-        var after = new Option<ulong>("--after") { Description = "Go on behind this position of an earlier run (its \"resume\").", HelpName = "POSITION" };
-        var views = new Option<bool>("--views-only") { Description = "Leave the messages out." };
+        var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
+        var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
+        var views = new Option<bool>("--views-only") { Description = "Print only views, not messages." };
         var payload = Payload();
-        var command = new Command("tail", "Write every view and message of the raw ring in its order, until interrupted.") { count, after, views, payload };
+        var command = new Command("tail", "Print the views and messages of the raw ring in delivery order until interrupted.") { count, after, views, payload };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = Values.Within(parse, count, 0, long.MaxValue);
@@ -33,7 +33,7 @@ internal static class RingCommands
     /// <summary>Builds <c>ring send</c>.</summary>
     public static Command Send(CliHost host)
     {
-        var command = new Command("send", "Send messages on the raw ring and wait for a receipt of each; the payload comes from standard input or is made.");
+        var command = new Command("send", "Send messages on the raw ring and wait for a delivery receipt for each. The payload is read from standard input or generated.");
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -47,15 +47,15 @@ internal static class RingCommands
             async ValueTask<Func<Task<MulticastReceipt>>> PostAsync(ReadOnlyMemory<byte> payload, CancellationToken token)
             {
                 await stream.SendAsync(payload, token);
-                return receipts.NextAsync; // they come in the order of sending
+                return receipts.NextAsync; // Receipts arrive in send order.
             }
         });
     }
 
-    /// <summary>The option --payload.</summary>
-    public static Option<bool> Payload() => new("--payload") { Description = "Also write what each message says: as text, with --json in base64." };
+    /// <summary>Creates the <c>--payload</c> option.</summary>
+    public static Option<bool> Payload() => new("--payload") { Description = "Also print each message's payload: as text, or as base64 with --json." };
 
-    /// <summary>The option --level agreed|safe.</summary>
+    /// <summary>Creates the <c>--level agreed|safe</c> option.</summary>
     public static Option<string> Level()
     {
         var level = new Option<string>("--level")
@@ -67,7 +67,7 @@ internal static class RingCommands
         return level.AcceptOnlyFromAmong("agreed", "safe");
     }
 
-    /// <summary>The value of --level.</summary>
+    /// <summary>Parses the value of the <c>--level</c> option.</summary>
     public static DeliveryLevel LevelOf(ParseResult parse, Option<string> level) =>
         parse.GetRequiredValue(level) == "safe" ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
 }

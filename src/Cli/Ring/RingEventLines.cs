@@ -4,8 +4,8 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>Turns the events of a subscription into lines.</summary>
-/// <remarks>The daemon leaves out the ring id and boot ids that have not changed; this class remembers them.</remarks>
+/// <summary>Formats the events of a ring subscription as output lines.</summary>
+/// <remarks>The daemon omits the ring id and incarnation ids when they have not changed, so this class caches their last values.</remarks>
 internal sealed class RingEventLines(LineBuffer lines, bool json) : EventLines(lines, json)
 {
     private readonly Dictionary<uint, string> _boots = [];
@@ -13,7 +13,7 @@ internal sealed class RingEventLines(LineBuffer lines, bool json) : EventLines(l
     private string _ringId = "";
     private string _viewId = "";
 
-    /// <summary>Adds the line of a view.</summary>
+    /// <summary>Writes the line for a view.</summary>
     public void View(View view)
     {
         _viewId = view.Id;
@@ -38,7 +38,7 @@ internal sealed class RingEventLines(LineBuffer lines, bool json) : EventLines(l
         Lines.EndEvent();
     }
 
-    /// <summary>Adds the line of a message delivered at <paramref name="tNs"/>.</summary>
+    /// <summary>Writes the line for a message delivered at <paramref name="tNs"/>.</summary>
     public void Message(RingMessage message, long tNs)
     {
         if (message.RingId.Length > 0)
@@ -46,7 +46,7 @@ internal sealed class RingEventLines(LineBuffer lines, bool json) : EventLines(l
         if (message.Boot.Length > 0)
             _boots[message.Sender] = message.Boot;
 
-        // A headers-only stream brings size and digest.
+        // A headers-only stream provides the size and digest instead of the payload.
         Span<byte> sha = stackalloc byte[ShaBytes];
         Digest(message.Sha256.Span, message.Payload, sha);
         var size = message.Sha256.Length >= ShaBytes ? message.Size : (uint)message.Payload.Length;
@@ -72,7 +72,7 @@ internal sealed class RingEventLines(LineBuffer lines, bool json) : EventLines(l
         Lines.EndEvent();
     }
 
-    /// <summary>Adds the line of a receipt for a message of this client.</summary>
+    /// <summary>Writes the line for the receipt of a message that this client sent.</summary>
     public void Receipt(in MulticastReceipt receipt, int size, ReadOnlySpan<byte> sha)
     {
         if (!IsJson)

@@ -5,16 +5,16 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>What to send: a payload given once, or <paramref name="Count"/> payloads of <paramref name="Size"/> bytes made from a seed.</summary>
+/// <summary>The messages to send: either one given payload, or <paramref name="Count"/> payloads of <paramref name="Size"/> bytes generated from a seed.</summary>
 /// <param name="Fixed">The payload from standard input, or null.</param>
-/// <param name="Count">How many messages.</param>
-/// <param name="Size">Bytes of each made payload.</param>
-/// <param name="Seed">Seed of the made payloads.</param>
-/// <param name="Rate">Messages a second; 0 as fast as the daemon takes them.</param>
-/// <param name="Level">Agreed or safe.</param>
+/// <param name="Count">The number of messages.</param>
+/// <param name="Size">The size of each generated payload, in bytes.</param>
+/// <param name="Seed">The seed for the generated payloads.</param>
+/// <param name="Rate">Messages per second. 0 sends as fast as the daemon accepts them.</param>
+/// <param name="Level">The delivery guarantee: agreed or safe.</param>
 internal sealed record SendPlan(byte[]? Fixed, long Count, int Size, ulong Seed, double Rate, DeliveryLevel Level)
 {
-    /// <summary>Payload of message <paramref name="number"/>, counted from 0.</summary>
+    /// <summary>Returns the payload of message <paramref name="number"/>, counting from 0.</summary>
     public byte[] PayloadOf(long number)
     {
         if (Fixed is not null)
@@ -25,13 +25,13 @@ internal sealed record SendPlan(byte[]? Fixed, long Count, int Size, ulong Seed,
     }
 }
 
-/// <summary>Sends a message and returns once there is room for more, with a way to wait for its receipt.</summary>
+/// <summary>Sends a message and completes when the next one may be sent. The result is a function that waits for the message's receipt.</summary>
 internal delegate ValueTask<Func<Task<MulticastReceipt>>> Post(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
-/// <summary>Sends messages on the raw ring or to a group and writes a line for each receipt, in the order of sending.</summary>
+/// <summary>Sends messages on the raw ring or to a group and prints a line for each receipt, in send order.</summary>
 internal sealed class RingSend(CommandContext context, SendPlan plan)
 {
-    /// <summary>Messages sent whose line is not written yet; at the limit sending waits.</summary>
+    /// <summary>The maximum number of sent messages whose receipt has not been printed yet. At this limit, sending waits.</summary>
     public const int OutstandingMax = 8192;
 
     private readonly Channel<Sent> _outstanding = Channel.CreateBounded<Sent>(new BoundedChannelOptions(OutstandingMax)
@@ -46,7 +46,7 @@ internal sealed class RingSend(CommandContext context, SendPlan plan)
 
     private readonly record struct Sent(int Size, ulong Sha, Func<Task<MulticastReceipt>> Receipt);
 
-    /// <summary>Sends everything and returns when every message has its receipt.</summary>
+    /// <summary>Sends all messages and returns when every message has its receipt.</summary>
     public async Task<int> RunAsync(Post post, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -84,7 +84,7 @@ internal sealed class RingSend(CommandContext context, SendPlan plan)
         }
         catch (Exception error)
         {
-            _outstanding.Writer.TryComplete(error); // the receiving side ends with it
+            _outstanding.Writer.TryComplete(error); // The receipt loop ends with the same error.
             throw;
         }
     }

@@ -3,21 +3,21 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>Reads the raw ring and writes each event as a line.</summary>
-/// <param name="context">The command it runs in.</param>
+/// <summary>Implements <c>mbr ring tail</c>: reads the raw ring and prints one line for each event.</summary>
+/// <param name="context">The context of the running command.</param>
 /// <param name="daemon">The daemon to read from.</param>
-/// <param name="count">Stop after that many messages; 0 never.</param>
+/// <param name="count">The number of messages after which to stop, or 0 for no limit.</param>
 internal sealed class RingTail(CommandContext context, MembershipClient daemon, long count)
 {
     private long _messages;
 
-    /// <summary>Messages are shown with what they say.</summary>
+    /// <summary>Whether message lines include the payload.</summary>
     public bool WithPayload { get; init; }
 
-    /// <summary>Runs until the count is reached, the operator interrupts, or the daemon ends the stream.</summary>
+    /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(SubscribeRequest request, CancellationToken cancellationToken)
     {
-        var first = request.AfterPosition == 0 ? "waiting for the current view" : null; // which every daemon gives at once
+        var first = request.AfterPosition == 0 ? "waiting for the current view" : null; // Every daemon sends the current view immediately, so the timeout applies.
         await using var stream = new WatchStream<SubscribeResponse>(
             context, first, token => daemon.StreamAsync("Reading the ring", cancel => daemon.RingCalls.Subscribe(request, cancellationToken: cancel), token), cancellationToken);
         using var lines = new LineBuffer(context.Host.Output);
@@ -26,7 +26,7 @@ internal sealed class RingTail(CommandContext context, MembershipClient daemon, 
         return ExitCode.Ok;
     }
 
-    // True when the count is reached.
+    // Prints the events of one response. Returns true when the message count is reached.
     private bool Write(RingEventLines writer, SubscribeResponse response)
     {
         foreach (var item in response.Events)
@@ -45,7 +45,7 @@ internal sealed class RingTail(CommandContext context, MembershipClient daemon, 
                     writer.Cut(item.Cut);
                     throw new CliException(ErrorCatalogue.CutOff, ("detail", item.Cut.Reason), ("resume", item.Cut.Resume));
                 default:
-                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", "an event of an unknown kind"));
+                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", "an event of unknown type"));
             }
         }
         return false;

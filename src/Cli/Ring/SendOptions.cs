@@ -2,13 +2,13 @@ using System.CommandLine;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>The options of <c>ring send</c> and <c>group send</c>: made payloads, or standard input.</summary>
+/// <summary>The options of <c>ring send</c> and <c>group send</c>. They select between generated payloads and standard input.</summary>
 internal sealed class SendOptions
 {
-    private readonly Option<long?> _count = new("--count") { Description = "Send that many made payloads (default 1).", HelpName = "N" };
-    private readonly Option<string?> _size = new("--size") { Description = "Size of each made payload (default 64).", HelpName = "SIZE" };
-    private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed of the made payloads (default 1).", HelpName = "N" };
-    private readonly Option<double> _rate = new("--rate") { Description = "Messages a second (0: as fast as possible).", HelpName = "N" };
+    private readonly Option<long?> _count = new("--count") { Description = "Number of generated payloads to send (default 1).", HelpName = "N" };
+    private readonly Option<string?> _size = new("--size") { Description = "Size of each generated payload (default 64).", HelpName = "SIZE" };
+    private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed for the generated payloads (default 1).", HelpName = "N" };
+    private readonly Option<double> _rate = new("--rate") { Description = "Messages per second (0: as fast as possible).", HelpName = "N" };
     private readonly Option<string> _level = RingCommands.Level();
 
     private SendOptions()
@@ -24,7 +24,7 @@ internal sealed class SendOptions
         return options;
     }
 
-    /// <summary>What is to be sent; reads standard input unless payloads are made.</summary>
+    /// <summary>Builds the send plan from the options. Reads the payload from standard input unless payloads are generated.</summary>
     public async Task<SendPlan> ReadAsync(CliHost host, ParseResult parse, CancellationToken cancellationToken)
     {
         var isMade = parse.GetValue(_count) is not null || parse.GetValue(_size) is not null || parse.GetValue(_seed) is not null;
