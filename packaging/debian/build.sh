@@ -13,7 +13,7 @@ arch=$(dpkg --print-architecture)
 case $arch in
     amd64) rid=linux-x64 ;;
     arm64) rid=linux-arm64 ;;
-    *) echo "there is no native compiler for $arch" >&2; exit 69 ;;
+    *) echo "unsupported architecture $arch: the package can be built only on amd64 and arm64" >&2; exit 69 ;;
 esac
 changed=$(scripts/last-change.sh)
 version=0.1.$changed
@@ -44,8 +44,15 @@ install -d "$files/usr/share/bash-completion/completions" "$files/usr/share/zsh/
 "$work/mbr/mbr" completion zsh >"$files/usr/share/zsh/vendor-completions/_mbr"
 "$work/mbr/mbr" completion fish >"$files/usr/share/fish/vendor_completions.d/mbr.fish"
 install -D -m 644 packaging/debian/copyright "$files/usr/share/doc/membership/copyright"
+install -m 644 -t "$files/usr/share/doc/membership" LICENSE packaging/THIRD-PARTY-NOTICES.txt
+# The runtimes' notices come from the runtime packs that the SDK linked in. The SDK's own ThirdPartyNotices.txt omits zlib-ng and others.
+aspnetcore=$(grep -o "/[^\"]*/microsoft\.aspnetcore\.app\.runtime\.$rid/[^/]*" "$work/obj/Membership.Daemon/project.nuget.cache") ||
+    { echo "cannot find the ASP.NET Core runtime pack, whose license notices must be included in the package" >&2; exit 69; }
+runtime=${aspnetcore/microsoft.aspnetcore.app.runtime/microsoft.netcore.app.runtime.nativeaot}
+install -m 644 "$runtime/THIRD-PARTY-NOTICES.TXT" "$files/usr/share/doc/membership/THIRD-PARTY-NOTICES.dotnet.txt"
+install -m 644 "$aspnetcore/THIRD-PARTY-NOTICES.TXT" "$files/usr/share/doc/membership/THIRD-PARTY-NOTICES.aspnetcore.txt"
 install -D -m 644 -t "$files/usr/share/doc/membership/examples" packaging/prometheus/membership.rules.yml packaging/grafana/membership.json
-for page in README.md docs/*.md docs/operating/*.md; do install -D -m 644 "$page" "$files/usr/share/doc/membership/$page"; done
+for page in README.md SECURITY.md docs/*.md docs/operating/*.md; do install -D -m 644 "$page" "$files/usr/share/doc/membership/$page"; done
 gzip -9nc CHANGELOG.md >"$files/usr/share/doc/membership/changelog.gz"
 
 # The newest version of the C library that a program asks for.
@@ -68,10 +75,14 @@ rm -f "$out"/membership{,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versio
 packaging/debian/tarball.sh "$files" "$out/membership_${version}_$arch.tar.gz" "$changed"
 package "$files" membership "postinst prerm postrm" "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
     'Description: cluster membership, quorum, failover and locks
- A daemon that keeps a group of machines in agreement on who belongs to it, who
- has quorum, who serves an address and who holds a lock, and the command mbr.'
+ Membership is a high-availability cluster layer. It provides cluster
+ membership, quorum, failover of virtual IPs and services, fencing (STONITH)
+ and distributed locks.
+ .
+ This package contains the cluster daemon (membershipd), the resource executor
+ (membership-keeper) and the command-line tool (mbr).'
 for program in bin/mbr sbin/membershipd sbin/membership-keeper; do
     install -D -m 644 "$work/${program#*/}/${program#*/}.dbg" "$work/symbols/usr/lib/debug/usr/$program.dbg"
 done
-package "$work/symbols" membership-dbgsym "" "membership (= $version)" 'Description: symbols of the programs of membership, for debuggers'
+package "$work/symbols" membership-dbgsym "" "membership (= $version)" 'Description: debug symbols for membership'
 echo "$out/membership_${version}_$arch.tar.gz"

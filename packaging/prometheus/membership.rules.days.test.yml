@@ -1,5 +1,5 @@
 # promtool test rules packaging/prometheus/membership.rules.days.test.yml
-# Alerts that take a day. Evaluated every 15 s, as the others are, they would take promtool half a minute.
+# Tests for alerts that fire after a day. At the 15 s evaluation interval of the other tests, promtool would need half a minute for them.
 rule_files: [membership.rules.yml]
 evaluation_interval: 4m
 tests:
@@ -15,6 +15,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: info, instance: n1 }
             exp_annotations:
-              summary: n1 sees nodes of different versions for a day
-              description: Finish the upgrade, or take it back.
+              summary: "n1 has seen nodes with different software versions for 24 hours"
+              description: "Finish the rolling upgrade or roll it back."
               runbook_url: docs/operating/monitoring.md#membershipmixedversions
