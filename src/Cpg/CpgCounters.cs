@@ -1,57 +1,57 @@
 namespace Membership.Cpg;
 
-/// <summary>Why a message of the groups' service was dropped. All members of a view that share their groups drop the same ones.</summary>
+/// <summary>The reason why a process group message was dropped. Nodes that share the same group state drop the same messages.</summary>
 public enum GroupError
 {
-    /// <summary>No kind of message, or flags that are not known.</summary>
+    /// <summary>The message kind or one of its flags is unknown.</summary>
     UnknownKind,
 
-    /// <summary>It ends too early, has bytes left over, or holds a number that is out of its range.</summary>
+    /// <summary>The message is truncated, has trailing bytes or contains an out-of-range number.</summary>
     Malformed,
 
-    /// <summary>A group name that is too long, empty, no UTF-8, or has control characters.</summary>
+    /// <summary>The group name is empty, too long, not valid UTF-8, or contains control characters.</summary>
     BadName,
 
-    /// <summary>A join under a slot that is in use.</summary>
+    /// <summary>A join uses a slot (membership number) that is already in use.</summary>
     SlotTaken,
 
-    /// <summary>A session joins a group in which it is.</summary>
+    /// <summary>A session tried to join a group of which it is already a member.</summary>
     AlreadyMember,
 
-    /// <summary>A message or leave of a membership that does not exist.</summary>
+    /// <summary>A message or leave refers to a membership that does not exist.</summary>
     UnknownSlot,
 
-    /// <summary>More memberships of one node than <see cref="CpgOptions.MembershipsPerNodeMax"/>.</summary>
+    /// <summary>A node exceeded <see cref="CpgOptions.MembershipsPerNodeMax"/> memberships.</summary>
     TooMany,
 
-    /// <summary>A join list of another view, or one that is not asked for. Common after a view that did not last.</summary>
+    /// <summary>A join list belongs to another view or was not expected. This is common after a short-lived view.</summary>
     StaleJoinList,
 
-    /// <summary>From a node whose groups are not known here, because the view ended before the join lists were in. Common after a view that did not last.</summary>
+    /// <summary>The sender's memberships are unknown because the view ended before all join lists arrived. This is common after a short-lived view.</summary>
     NotSynchronised,
 }
 
-/// <summary>Counters of the groups since the start of this node.</summary>
+/// <summary>Process group counters since this node started.</summary>
 public sealed class CpgCounters
 {
     private readonly long[] _dropped = new long[(int)GroupError.NotSynchronised + 1];
 
-    /// <summary>Messages of members in the order, before it is asked who gets them.</summary>
+    /// <summary>The number of ordered messages from group members, whether or not they had a local recipient.</summary>
     public long Messages { get; internal set; }
 
-    /// <summary>Changes of membership, counted per group.</summary>
+    /// <summary>The number of membership changes, counted once per affected group.</summary>
     public long Changes { get; internal set; }
 
-    /// <summary>Join lists exchanges that ended with all lists.</summary>
+    /// <summary>The number of join list exchanges that completed.</summary>
     public long Synchronisations { get; internal set; }
 
-    /// <summary>Exchanges of join lists that the end of their view cut off.</summary>
+    /// <summary>The number of join list exchanges that a view change aborted.</summary>
     public long SynchronisationsCut { get; internal set; }
 
-    /// <summary>Memberships that a join list of their own node did not confirm. Anything but zero is our mistake.</summary>
+    /// <summary>The number of memberships that were missing from their own node's join list. A nonzero value indicates a bug.</summary>
     public long Ghosts { get; internal set; }
 
-    /// <summary>Messages dropped for this reason.</summary>
+    /// <summary>Returns the number of messages dropped for the given reason.</summary>
     public long Dropped(GroupError error) => _dropped[(int)error];
 
     internal void Drop(GroupError error) => _dropped[(int)error]++;

@@ -3,26 +3,30 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-// How views and groups go together.
+// Group state across view changes.
 //
-// "Known" nodes are those whose memberships this node has. The rule behind everything here: nodes that know each other know the same nodes, and the
-// same memberships of them, at every place of the order. It holds because
-//  - messages change memberships only when they come from a known node, and nodes that know each other get the same messages at the same places;
-//  - at a regular view exactly the nodes stay known that were known and came along (the others' members leave, NodeDown): nodes that know each other
-//    were in one view, so the transitional view between is the same at all that come along, and so is what is kept;
-//  - others become known only all at once, when the join lists of all members have been ordered: from then on all members that got this far know all.
-// When every member of a view is known nothing has to be exchanged; all its members find that alike, for they know each other.
+// A node is "known" if this node holds its memberships. Invariant: at every position in the total order, nodes that know each other know
+// the same set of nodes and hold the same memberships for them. Each way of changing the state preserves this:
+//  - A message changes memberships only if its sender is known, and nodes that know each other deliver the same messages in the same order.
+//  - At a regular view, a node stays known only if it was known and continues from the previous view. The members on all other nodes leave
+//    with reason NodeDown. Nodes that know each other were in the same view, so those that continue deliver the same transitional view and
+//    keep the same set.
+//  - Unknown nodes become known all at once, when the join lists of all view members have been delivered. Every member that reaches this
+//    position knows all members.
+// If every member of a view is already known, no exchange is needed. By the invariant, all members reach that conclusion together.
 //
-// A view may end before its lists are in. The end is the transitional view (all that come along see it at the same place, see I16 and I23): there the
-// exchange is given up. What waited is processed at once, in the old view, under the old knowledge: the messages of known nodes take effect, those of
-// others do not, because their members never became members here (I36). The others do the same with theirs: for the groups, the two sides of a merge
-// that did not last never met. Nothing waits across a view, so that each message is delivered in the view that ordered it (I38), and a sender learns of
-// each of its messages before the next view (I39), for a node always knows itself. Lists of the lost view that are ordered later carry its ring id and are
-// dropped. The next regular view starts over, with a list of each member as it is then.
+// A view can end before all join lists are delivered. The exchange is then aborted at the transitional view, which all continuing nodes
+// deliver at the same position (I16, I23). Buffered messages are processed immediately, in the old view and against the old state. Messages
+// from known nodes take effect. Messages from unknown nodes are dropped, because their senders never became group members here (I36). The
+// unknown nodes do the same, so at the group level an aborted merge never happened.
+//
+// No message stays buffered across a view change. Each message is therefore delivered in the view that ordered it (I38). Because a node
+// always knows itself, a sender also learns the outcome of each of its messages before the next view (I39). A join list of the aborted view
+// that is delivered later carries the old ring id and is dropped. The next regular view restarts the exchange with fresh lists.
 public sealed partial class CpgNode
 {
-    /// <summary>A view, regular or transitional, in its place of the order.</summary>
-    /// <remarks>Members of nodes that did not come along leave here (I37); an exchange begins when some member of the view is not known.</remarks>
+    /// <summary>Handles a regular or transitional view at its position in the total order.</summary>
+    /// <remarks>Group members on nodes that did not continue from the previous view leave here (I37). A join list exchange starts if the memberships of any node in the view are unknown.</remarks>
     public void OnView(View view, ICpgEffects effects)
     {
         ArgumentNullException.ThrowIfNull(view);
@@ -43,17 +47,17 @@ public sealed partial class CpgNode
         WriteOwedList(effects);
     }
 
-    /// <summary>Writes this node's list as soon as nothing of an earlier one waits to be ordered: however often views change, one list waits at most.</summary>
-    /// <remarks>Its content does not depend on when: while lists are awaited nothing changes this node's memberships.</remarks>
+    /// <summary>Submits this node's join list once all parts of its previous list have been delivered, so at most one list is queued however often the view changes.</summary>
+    /// <remarks>The delay does not affect the content, because this node's memberships cannot change during an exchange.</remarks>
     private void WriteOwedList(ICpgEffects effects)
     {
         if (!_owesList || _ownParts > 0 || !_lists.IsActive) return;
         Invariant.Holds(_table.TryNode(_self.Node, _self.Boot, out var own), "CPG-1", $"node {_self.Node}");
         _owesList = false;
-        _ownParts = new JoinListWriter(_view.Ring, ControlBytes, effects).Write(_table.Groups(), own!);   // known, as just seen
+        _ownParts = new JoinListWriter(_view.Ring, ControlBytes, effects).Write(_table.Groups(), own!);   // not null: checked above
     }
 
-    /// <summary>A part of an own list has been ordered, maybe in a later view than the one it was written for.</summary>
+    /// <summary>Handles the delivery of one part of this node's own join list, possibly in a later view than the one it was written for.</summary>
     private void OnOwnPart(ICpgEffects effects)
     {
         if (_ownParts > 0) _ownParts--;
@@ -66,8 +70,8 @@ public sealed partial class CpgNode
         if (_lists.IsComplete) EndSynchronisation(effects);
     }
 
-    /// <summary>All lists are in: from here on each node's memberships are what its own list says, whatever was known of them; the messages that waited follow.</summary>
-    /// <remarks>Nodes that came from different views knew different things. Only what follows from the lists alone is the same at all of them.</remarks>
+    /// <summary>Completes the exchange: replaces each node's memberships with its join list, then processes the buffered messages.</summary>
+    /// <remarks>Nodes from different views hold different state. The result is the same on all of them only because it depends on the lists alone.</remarks>
     private void EndSynchronisation(ICpgEffects effects)
     {
         Counters.Synchronisations++;
@@ -89,7 +93,7 @@ public sealed partial class CpgNode
         ProcessWaiting(effects);
     }
 
-    /// <summary>Ends the memberships that a node's own list does not have, or has differently.</summary>
+    /// <summary>Removes the memberships that are missing from, or differ in, the node's own join list.</summary>
     private void RemoveGhosts(NodeMembers node, JoinList list)
     {
         foreach (var part in list.Parts)
@@ -111,7 +115,7 @@ public sealed partial class CpgNode
         if (node.Name.Node == _options.Self) _local.Remove(ghost.Slot);
     }
 
-    /// <summary>Adds what is not known yet. Of several entries for one slot the first counts, here as in <see cref="RemoveGhosts"/>.</summary>
+    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveGhosts"/>.</summary>
     private void TakeList(NodeMembers node, byte[] part)
     {
         var reader = new JoinListReader(part);

@@ -3,10 +3,10 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>All groups as this node knows them: every node keeps the whole list. Single-threaded; no I/O.</summary>
+/// <summary>This node's replica of all process groups in the cluster. Single-threaded; performs no I/O.</summary>
 /// <remarks>
-/// Inputs: requests of this node's sessions, views and ordered messages of the groups' service. What a session asks for becomes true where the
-/// order has it, so that every member does the same at the same place. How views and groups go together: CpgNode.Views.cs.
+/// The inputs are requests from local sessions, views and ordered group messages. A request takes effect only when its message is delivered,
+/// so every node applies it at the same position in the total order. CpgNode.Views.cs describes view changes.
 /// </remarks>
 public sealed partial class CpgNode
 {
@@ -18,8 +18,8 @@ public sealed partial class CpgNode
     private readonly Dictionary<string, int> _watched = [];
     private ViewId _view;
     private ViewMember _self;
-    private int _ownParts;      // of own join lists, not ordered yet
-    private bool _owesList;     // the view in force waits for this node's list, which is not written yet
+    private int _ownParts;      // parts of this node's join lists that are submitted but not yet delivered
+    private bool _owesList;     // the current view needs this node's join list, which is not yet submitted
 
     public CpgNode(CpgOptions options)
     {
@@ -30,19 +30,19 @@ public sealed partial class CpgNode
         _local = new LocalMemberships(Math.Min(options.LocalMembershipsMax, CpgOptions.MembershipsPerNodeMax));
     }
 
-    /// <summary>Counters since the start.</summary>
+    /// <summary>Process group counters since this node started.</summary>
     public CpgCounters Counters { get; } = new();
 
-    /// <summary>A view has begun and the join lists of its members are not all in: messages and changes of its groups wait.</summary>
+    /// <summary>True while the join list exchange of a new view is in progress. Group messages and membership changes are buffered meanwhile.</summary>
     public bool IsSynchronising => _lists.IsActive;
 
-    /// <summary>Names with members, ascending by bytes.</summary>
+    /// <summary>The names of all non-empty groups, in ascending UTF-8 byte order.</summary>
     public IEnumerable<string> Groups => _table.Groups().Where(group => group.Members.Length > 0).Select(group => group.Name);
 
-    /// <summary>Members of a group, ascending; empty when there is none.</summary>
+    /// <summary>Returns the members of a group in ascending order, or an empty list if the group does not exist.</summary>
     public IReadOnlyList<GroupMember> MembersOf(string group) => _table.MembersOf(group);
 
-    /// <summary>A session of this node asks to join; it is a member from the <see cref="ICpgEffects.Changed"/> on that has it in joined.</summary>
+    /// <summary>Submits a join for a local session. The session becomes a member when <see cref="ICpgEffects.Changed"/> lists it as joined.</summary>
     public JoinResult Join(uint session, uint pid, string group, ICpgEffects effects)
     {
         if (GroupName.Check(group) is not null) return new JoinResult(GroupStatus.BadName, 0);
@@ -60,7 +60,7 @@ public sealed partial class CpgNode
         return new JoinResult(GroupStatus.Accepted, slot);
     }
 
-    /// <summary>Asks to leave; the last event of the membership is the one that has it in left.</summary>
+    /// <summary>Submits a leave. The change that lists the member as left is the last event of the membership.</summary>
     public GroupStatus Leave(uint slot, ICpgEffects effects)
     {
         if (!_local.TryGet(slot, out var membership) || membership.IsLeaving) return GroupStatus.NotJoined;
@@ -69,24 +69,24 @@ public sealed partial class CpgNode
         return GroupStatus.Accepted;
     }
 
-    /// <summary>The session is gone: it leaves all its groups with reason process-down.</summary>
+    /// <summary>Makes a closed session leave all its groups with reason ProcessDown.</summary>
     public void EndSession(uint session, ICpgEffects effects)
     {
         foreach (var slots in _local.EndSession(session).Chunk((ControlBytes - 2) / GroupWire.VarintBytesMax))
             SubmitLeave(slots, GroupReason.ProcessDown, effects);
     }
 
-    /// <summary>Somebody looks at a group from outside: its messages are reported here although nobody here may be in it. The order knows nothing of it.</summary>
+    /// <summary>Reports a group's messages on this node even if the group has no local member. Watching is local and is not replicated.</summary>
     public void Watch(string group) => _watched[group] = _watched.GetValueOrDefault(group) + 1;
 
-    /// <summary>Ends one <see cref="Watch"/>.</summary>
+    /// <summary>Cancels one call to <see cref="Watch"/>.</summary>
     public void Unwatch(string group)
     {
         if (_watched.GetValueOrDefault(group) is var watches and > 1) _watched[group] = watches - 1;
         else _watched.Remove(group);
     }
 
-    /// <summary>Sends to the group of a membership, joined or joining. Allocates nothing.</summary>
+    /// <summary>Sends a message to the group of the given membership, whose join may still be pending. Does not allocate.</summary>
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects)
     {
         if (!_local.TryGet(slot, out var membership) || membership.IsLeaving) return new SendResult(GroupStatus.NotJoined, 0);
@@ -97,7 +97,7 @@ public sealed partial class CpgNode
         return new SendResult(Status(status), counter);
     }
 
-    /// <summary>A message of the groups' service in its place of the order. Malformed ones are counted and dropped, at every member alike.</summary>
+    /// <summary>Handles a process group message in total order. Every node counts and drops the same malformed messages.</summary>
     public void OnMessage(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
         var isList = KindOf(payload) == GroupMessageKind.JoinList;
@@ -107,7 +107,7 @@ public sealed partial class CpgNode
         if (isList && delivery.Sender == _options.Self) OnOwnPart(effects);
     }
 
-    /// <summary>Does what a message says. Only nodes whose groups are known here have a say: those that share the state of this one.</summary>
+    /// <summary>Applies a message, or drops it if the sender has not synchronised its group state with this node.</summary>
     private void Process(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
         if (!_table.TryNode(delivery.Sender, delivery.SenderBoot, out var node))
@@ -181,7 +181,7 @@ public sealed partial class CpgNode
         Emit((GroupReason)why, effects);
     }
 
-    /// <summary>All or nothing: slots ascend, and each is a membership of the sender.</summary>
+    /// <summary>Validates a whole leave message before any of it is applied: the slots must ascend and must all belong to the sender.</summary>
     private static GroupError? CheckLeave(NodeMembers node, GroupMessageReader reader, byte why)
     {
         if (reader.HasFailed || reader.IsAtEnd || why is not ((byte)GroupReason.Leave or (byte)GroupReason.ProcessDown)) return GroupError.Malformed;
@@ -196,7 +196,7 @@ public sealed partial class CpgNode
         return null;
     }
 
-    /// <summary>Longest control message: the ring must take it.</summary>
+    /// <summary>The maximum size of a control message in bytes, capped at the ring's message limit.</summary>
     private int ControlBytes => Math.Min(GroupWire.ControlBytesMax, _options.MessageBytesMax);
 
     private void Emit(GroupReason reason, ICpgEffects effects) => Counters.Changes += _table.Emit(reason, _view, effects);

@@ -4,37 +4,37 @@ using System.Text;
 
 namespace Membership.Cpg;
 
-/// <summary>The rule for group names: 1 to 255 bytes of valid UTF-8, no control, format, separator, surrogate, private or unassigned character, no space at an end.</summary>
+/// <summary>Validates group names: 1 to 255 bytes of valid UTF-8, with no leading or trailing space and no control, format, separator, surrogate, private-use or unassigned character.</summary>
 /// <remarks>
-/// The only separator allowed is the space U+0020, inside the name. Which characters are assigned depends on the runtime's tables, so the whole rule is
-/// applied where a name enters the cluster; names that come from other nodes are held to the part that never changes (<see cref="IsWellFormed"/>), because
-/// every member has to take or drop a message alike.
+/// The only separator allowed is U+0020 inside the name. The set of assigned characters depends on the runtime's Unicode tables, so only the
+/// node that receives the client's request applies the full rule. Names from other nodes get the runtime-independent check
+/// <see cref="IsWellFormed"/>, because all nodes must accept or drop the same messages.
 /// </remarks>
 public static class GroupName
 {
-    /// <summary>Longest name, bytes of UTF-8.</summary>
+    /// <summary>The maximum length of a group name in UTF-8 bytes.</summary>
     public const int BytesMax = 255;
 
-    /// <summary>Null when the name can be used, or one sentence that says what is wrong with it (without repeating it raw).</summary>
+    /// <summary>Returns null if the name is valid, or else an error message. The message does not repeat the raw name.</summary>
     public static string? Check(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        if (name.Length == 0) return "The group name is empty: use 1 to 255 bytes of UTF-8.";
+        if (name.Length == 0) return "The group name is empty. Use 1 to 255 bytes of UTF-8.";
         var bytes = 0L;
         for (var at = 0; at < name.Length;)
         {
             if (Rune.DecodeFromUtf16(name.AsSpan(at), out var rune, out var length) != OperationStatus.Done)
-                return Position($"holds half of a surrogate pair (U+{(int)name[at]:X4})", at);
-            if (Fault(rune) is { } fault) return Position(string.Create(CultureInfo.InvariantCulture, $"holds {fault} (U+{rune.Value:X4})"), at);
+                return Position($"contains an unpaired surrogate (U+{(int)name[at]:X4})", at);
+            if (Fault(rune) is { } fault) return Position(string.Create(CultureInfo.InvariantCulture, $"contains {fault} (U+{rune.Value:X4})"), at);
             bytes += rune.Utf8SequenceLength;
             at += length;
         }
 
-        if (bytes > BytesMax) return string.Create(CultureInfo.InvariantCulture, $"The group name has {bytes} bytes of UTF-8: at most {BytesMax} are allowed.");
-        return name[0] == ' ' || name[^1] == ' ' ? "The group name begins or ends with a space: leave it out." : null;
+        if (bytes > BytesMax) return string.Create(CultureInfo.InvariantCulture, $"The group name is {bytes} bytes long in UTF-8. The maximum is {BytesMax}.");
+        return name[0] == ' ' || name[^1] == ' ' ? "The group name begins or ends with a space. Remove the space." : null;
     }
 
-    /// <summary>By bytes of UTF-8, which is the order of code points: the order in which groups are listed.</summary>
+    /// <summary>Compares names in UTF-8 byte order, which equals code point order. Groups are listed in this order.</summary>
     public static int Compare(string left, string right)
     {
         ArgumentNullException.ThrowIfNull(left);
@@ -50,7 +50,7 @@ public static class GroupName
         return bytes[..Encoding.UTF8.GetBytes(name, bytes)].SequenceEqual(utf8);
     }
 
-    /// <summary>The part of the rule that no runtime changes: 1 to 255 bytes, valid UTF-8, no control character.</summary>
+    /// <summary>Checks the runtime-independent part of the naming rule: 1 to 255 bytes of valid UTF-8 without control characters.</summary>
     internal static bool IsWellFormed(ReadOnlySpan<byte> utf8)
     {
         if (utf8.IsEmpty || utf8.Length > BytesMax) return false;
@@ -71,15 +71,15 @@ public static class GroupName
             UnicodeCategory.Control => "a control character",
             UnicodeCategory.Format => "a format character",
             UnicodeCategory.SpaceSeparator or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator => "a separator other than the space",
-            UnicodeCategory.PrivateUse => "a private character",
+            UnicodeCategory.PrivateUse => "a private-use character",
             UnicodeCategory.OtherNotAssigned => "an unassigned character",
             _ => null,
         };
     }
 
     private static string Position(string what, int at) =>
-        string.Create(CultureInfo.InvariantCulture, $"The group name {what} at position {at + 1}: leave it out.");
+        string.Create(CultureInfo.InvariantCulture, $"The group name {what} at position {at + 1}. Remove that character.");
 
-    /// <summary>Surrogates stand for code points above all others.</summary>
+    /// <summary>Returns the sort key of a UTF-16 code unit. Surrogates sort last because they encode the highest code points.</summary>
     private static int Weight(char unit) => char.IsSurrogate(unit) ? unit + 0x10000 : unit;
 }

@@ -3,32 +3,32 @@ using System.Globalization;
 
 namespace Membership.Cpg;
 
-/// <summary>How clients are told that a request of a session was not done, wherever it is served. The words are part of the API.</summary>
+/// <summary>Error codes and messages for rejected group requests, shared by all code that serves sessions. The codes are part of the public API.</summary>
 public static class GroupRefusal
 {
-    /// <summary>The name breaks the rule of <see cref="GroupName"/>; its sentence is what <see cref="GroupName.Check"/> says.</summary>
+    /// <summary>The error code for an invalid group name. <see cref="GroupName.Check"/> supplies the message.</summary>
     public const string BadName = "GROUP_NAME";
 
-    /// <summary>The client uses a handle for another group of the session.</summary>
+    /// <summary>The error code for a handle that the session already uses for another group.</summary>
     public const string HandleInUse = "HANDLE_IN_USE";
 
-    /// <summary>The session is in as many groups as it may be.</summary>
+    /// <summary>The error code for a session that has reached its maximum number of groups.</summary>
     public const string GroupsLimit = "GROUPS_LIMIT";
 
-    /// <summary>Groups one session may be in, joins and leaves under way included.</summary>
+    /// <summary>The maximum number of groups per session, including pending joins and leaves.</summary>
     public const int SessionGroupsMax = 4096;
 
-    /// <summary>The sentence of <see cref="HandleInUse"/>.</summary>
-    /// <param name="handle">What the client chose.</param>
-    /// <param name="group">What it is used for; the name of a group that was joined can be shown as it is.</param>
+    /// <summary>Formats the message for <see cref="HandleInUse"/>.</summary>
+    /// <param name="handle">The handle that the client chose.</param>
+    /// <param name="group">The group that uses the handle. Its name was validated on join, so it needs no escaping.</param>
     public static string HandleSentence(uint handle, string group) =>
-        string.Create(CultureInfo.InvariantCulture, $"handle {handle} is in use for the group \"{group}\". Choose another one.");
+        string.Create(CultureInfo.InvariantCulture, $"handle {handle} is already in use for group \"{group}\". Choose another handle.");
 
-    /// <summary>The sentence of <see cref="GroupsLimit"/>.</summary>
+    /// <summary>The message for <see cref="GroupsLimit"/>.</summary>
     public static string GroupsLimitSentence { get; } =
-        string.Create(CultureInfo.InvariantCulture, $"the session is in {SessionGroupsMax} groups, the limit. Leave one of them, or open another session.");
+        string.Create(CultureInfo.InvariantCulture, $"the session has reached the limit of {SessionGroupsMax} groups. Leave a group, or open another session.");
 
-    /// <summary>The word of an answer.</summary>
+    /// <summary>Returns the error code for a rejected request.</summary>
     public static string Word(GroupStatus status) => status switch
     {
         GroupStatus.BadName => BadName,
@@ -37,18 +37,18 @@ public static class GroupRefusal
         GroupStatus.TooLarge => "MESSAGE_TOO_LARGE",
         GroupStatus.NotRunning => "NODE_LEAVING",
         GroupStatus.LimitReached => "MEMBERSHIPS_LIMIT",
-        _ => throw new UnreachableException($"a request was answered {status}"),
+        _ => throw new UnreachableException($"status {status} has no error code"),
     };
 
-    /// <summary>The sentence beside it: what is in the way, and what to do.</summary>
+    /// <summary>Returns the error message for a rejected request: the cause and the next step.</summary>
     public static string Sentence(GroupStatus status) => status switch
     {
-        GroupStatus.BadName => "the name of the group cannot be used.",
-        GroupStatus.AlreadyJoined => "the session is in the group already, or its leave is not ordered yet. Wait for the event of the leave, or join from another session.",
-        GroupStatus.NotJoined => "the session is not in a group under this handle, or is leaving it. Join first.",
+        GroupStatus.BadName => "the group name is invalid.",
+        GroupStatus.AlreadyJoined => "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session.",
+        GroupStatus.NotJoined => "the session has not joined a group with this handle, or is leaving that group. Join the group first.",
         GroupStatus.TooLarge => "the message is too large.",
         GroupStatus.NotRunning => "the node is leaving the cluster. Use another node.",
-        GroupStatus.LimitReached => "this node has as many memberships as it can hold. Leave groups, or use another node.",
-        _ => throw new UnreachableException($"a request was answered {status}"),
+        GroupStatus.LimitReached => "this node has reached its limit of group memberships. Leave some groups, or use another node.",
+        _ => throw new UnreachableException($"status {status} has no error message"),
     };
 }

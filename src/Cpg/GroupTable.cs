@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>One membership as the order made it.</summary>
+/// <summary>One session's membership of one group in the replicated state.</summary>
 internal sealed class Membership(uint slot, GroupMember member, Group group)
 {
     public uint Slot { get; } = slot;
@@ -14,34 +14,34 @@ internal sealed class Membership(uint slot, GroupMember member, Group group)
 
     public Group Group { get; } = group;
 
-    /// <summary>Number of the last exchange of join lists in which its node's own list had it.</summary>
+    /// <summary>The number of the latest join list exchange in which the owning node listed this membership.</summary>
     public long ConfirmedBy { get; set; }
 }
 
-/// <summary>One group with its members.</summary>
+/// <summary>A process group and its members.</summary>
 internal sealed class Group(string name)
 {
     public string Name { get; } = name;
 
-    /// <summary>Ascending; a new array with each change, so that it can be handed out.</summary>
+    /// <summary>The members in ascending order. Each change replaces the array, so callers may keep a reference.</summary>
     public GroupMember[] Members { get; set; } = [];
 
-    /// <summary>How many members are at this node.</summary>
+    /// <summary>The number of members on this node.</summary>
     public int LocalMembers { get; set; }
 
     public ulong Changes { get; set; }
 
-    /// <summary>Place among all groups, by name; valid while a join list is written.</summary>
+    /// <summary>The group's index when all groups are sorted by name. Valid only while a join list is being written.</summary>
     public uint Rank { get; set; }
 
-    /// <summary>Members that come or go with the change that is being put together.</summary>
+    /// <summary>The members that join or leave in the change being staged.</summary>
     public List<GroupMember> Staged { get; } = [];
 
-    /// <summary>Memberships of the group that exist or are staged: it is forgotten with the last one.</summary>
+    /// <summary>The number of existing or staged memberships. The group is removed when this reaches zero.</summary>
     public int Memberships { get; set; }
 }
 
-/// <summary>Members of all groups of one node.</summary>
+/// <summary>All group memberships of one node, by slot.</summary>
 internal sealed class NodeMembers(ViewMember name)
 {
     public ViewMember Name { get; } = name;
@@ -49,8 +49,8 @@ internal sealed class NodeMembers(ViewMember name)
     public Dictionary<uint, Membership> Slots { get; } = [];
 }
 
-/// <summary>The ordered state: which nodes are known here, and the members of their groups. Pure structure.</summary>
-/// <remarks>A change is staged membership by membership, then <see cref="Emit"/> makes one event per group of it.</remarks>
+/// <summary>The replicated group state: the nodes whose memberships are known, and the members of each group.</summary>
+/// <remarks>A change is staged one membership at a time. <see cref="Emit"/> then applies it and emits one event per group.</remarks>
 internal sealed class GroupTable(NodeId self)
 {
     private readonly Dictionary<string, Group> _groups = new(StringComparer.Ordinal);
@@ -58,10 +58,10 @@ internal sealed class GroupTable(NodeId self)
     private readonly List<Group> _touched = [];
     private long _confirmation;
 
-    /// <summary>Nodes whose groups are known here, this one included.</summary>
+    /// <summary>The number of nodes whose memberships are known, including this node.</summary>
     public int NodeCount => _nodes.Count;
 
-    /// <summary>All groups with members, ascending by bytes of their names.</summary>
+    /// <summary>Returns all non-empty groups, sorted by the UTF-8 bytes of their names.</summary>
     public Group[] Groups()
     {
         var groups = new Group[_groups.Count];
@@ -72,7 +72,7 @@ internal sealed class GroupTable(NodeId self)
 
     public IReadOnlyList<GroupMember> MembersOf(string name) => _groups.TryGetValue(name, out var group) ? group.Members : [];
 
-    /// <summary>The members of an incarnation, when its groups are known here.</summary>
+    /// <summary>Gets the memberships of one incarnation of a node. Returns false if they are unknown.</summary>
     public bool TryNode(NodeId node, ulong boot, [NotNullWhen(true)] out NodeMembers? members) =>
         _nodes.TryGetValue(node, out members) && members.Name.Boot == boot;
 
@@ -83,7 +83,7 @@ internal sealed class GroupTable(NodeId self)
         return members;
     }
 
-    /// <summary>Stages the end of everything of the nodes that are not in the set.</summary>
+    /// <summary>Removes every node that is not in the set and stages the removal of its memberships.</summary>
     public void StageOnly(HashSet<ViewMember> kept)
     {
         foreach (var node in _nodes.Values.Where(node => !kept.Contains(node.Name)).OrderBy(node => node.Name.Node).ToArray())
@@ -93,7 +93,7 @@ internal sealed class GroupTable(NodeId self)
         }
     }
 
-    /// <summary>Stages a new membership; null when it is one, else why not.</summary>
+    /// <summary>Stages a new membership. Returns null on success, or else the reason for rejecting it.</summary>
     public GroupError? StageJoin(NodeMembers node, uint slot, uint session, uint pid, ReadOnlySpan<byte> name)
     {
         if (!GroupName.IsWellFormed(name)) return GroupError.BadName;
@@ -114,17 +114,17 @@ internal sealed class GroupTable(NodeId self)
         return null;
     }
 
-    /// <summary>Stages the end of a membership.</summary>
+    /// <summary>Stages the removal of a membership.</summary>
     public void StageLeave(NodeMembers node, Membership membership)
     {
         node.Slots.Remove(membership.Slot);
         StageMember(membership);
     }
 
-    /// <summary>Begins to compare nodes with their own lists: <see cref="Confirm"/> each entry, then ask what is <see cref="Unconfirmed"/>.</summary>
+    /// <summary>Starts checking the table against the join lists. Call <see cref="Confirm"/> for each entry, then <see cref="Unconfirmed"/>.</summary>
     public void BeginConfirmation() => _confirmation++;
 
-    /// <summary>The node's own list has this entry in the membership's slot; false when that is another membership.</summary>
+    /// <summary>Marks a membership as confirmed by the join list entry for its slot. Returns false if the entry describes a different membership.</summary>
     public bool Confirm(Membership membership, in JoinListEntry entry, ReadOnlySpan<byte> name)
     {
         if (membership.ConfirmedBy == _confirmation) return true;
@@ -133,11 +133,11 @@ internal sealed class GroupTable(NodeId self)
         return true;
     }
 
-    /// <summary>What the node's own list did not have.</summary>
+    /// <summary>Returns the node's memberships that its join list did not confirm.</summary>
     public Membership[] Unconfirmed(NodeMembers node) =>
         [.. node.Slots.Values.Where(membership => membership.ConfirmedBy != _confirmation).OrderBy(membership => membership.Slot)];
 
-    /// <summary>Carries out what is staged: one event per group, ascending by name.</summary>
+    /// <summary>Applies the staged changes and emits one event per group, in name order. Returns the number of events.</summary>
     public int Emit(GroupReason reason, ViewId view, ICpgEffects effects)
     {
         if (_touched.Count == 0) return 0;

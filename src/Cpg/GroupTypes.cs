@@ -3,10 +3,10 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>A process in groups: the node, its process id (0 when remote), and the session of its daemon, which is unique at that daemon's boot.</summary>
+/// <summary>Identifies a group member by its node, its process id (0 for a remote client) and its session id, which is unique within one incarnation of the daemon.</summary>
 public readonly record struct GroupMember(NodeId Node, uint Pid, uint Session) : IComparable<GroupMember>
 {
-    /// <summary>By node, then session: the order of member lists.</summary>
+    /// <summary>Compares by node, then by session. Member lists use this order.</summary>
     public int CompareTo(GroupMember other) =>
         Node != other.Node ? Node.Value.CompareTo(other.Node.Value) : Session.CompareTo(other.Session);
 
@@ -29,14 +29,14 @@ public enum GroupReason
     NodeUp,
 }
 
-/// <summary>A membership event, in one order with the messages of its group.</summary>
-/// <param name="Group">Name.</param>
-/// <param name="View">The regular view in force.</param>
-/// <param name="Members">After the change, ascending.</param>
-/// <param name="Joined">Ascending.</param>
-/// <param name="Left">Ascending.</param>
-/// <param name="Reason">One cause per event.</param>
-/// <param name="Change">Counts the membership events of this group at this node, from 1; a group that was empty in between begins anew.</param>
+/// <summary>A membership change, totally ordered with the messages of its group.</summary>
+/// <param name="Group">The group name.</param>
+/// <param name="View">The current regular view.</param>
+/// <param name="Members">The members after the change, in ascending order.</param>
+/// <param name="Joined">The members that joined, in ascending order.</param>
+/// <param name="Left">The members that left, in ascending order.</param>
+/// <param name="Reason">The cause of the change. Each event has exactly one.</param>
+/// <param name="Change">The sequence number of this group's membership events on this node. Starts at 1, and restarts after the group has been empty.</param>
 public sealed record GroupChange(
     string Group,
     ViewId View,
@@ -46,83 +46,83 @@ public sealed record GroupChange(
     GroupReason Reason,
     ulong Change);
 
-/// <summary>A message of a group in its place of the order. Its payload comes beside it.</summary>
-/// <param name="Group">Name; the same object for every message of a group as long as it has members.</param>
-/// <param name="Sender">A member of the group at this place.</param>
-/// <param name="Slot">The sender's membership at its daemon: what <see cref="CpgNode.Join"/> returned there.</param>
-/// <param name="View">The regular view it is delivered in.</param>
-/// <param name="Order">Where the ring ordered it; its counter is what the sender's submit returned.</param>
+/// <summary>The metadata of a delivered group message. The payload is passed separately.</summary>
+/// <param name="Group">The group name. All messages share one string instance as long as the group has members.</param>
+/// <param name="Sender">The sender, which is a member of the group at this position in the total order.</param>
+/// <param name="Slot">The sender's membership number, as returned by <see cref="CpgNode.Join"/> on its node.</param>
+/// <param name="View">The regular view in which the message is delivered.</param>
+/// <param name="Order">The message's position in the total order. Its counter equals the one that the sender's submit returned.</param>
 public readonly record struct GroupDelivery(string Group, GroupMember Sender, uint Slot, ViewId View, Delivery Order);
 
-/// <summary>Answer to a request of a local session.</summary>
+/// <summary>The outcome of a local session's group request.</summary>
 public enum GroupStatus
 {
     Accepted,
 
-    /// <summary>The name breaks the rule of <see cref="GroupName"/>.</summary>
+    /// <summary>The name is not a valid <see cref="GroupName"/>.</summary>
     BadName,
 
-    /// <summary>This session is in the group already, or its leave is not ordered yet.</summary>
+    /// <summary>The session is already in the group, or its leave has not been delivered yet.</summary>
     AlreadyJoined,
 
-    /// <summary>No such membership, or its leave is under way.</summary>
+    /// <summary>The membership does not exist, or its leave is pending.</summary>
     NotJoined,
 
-    /// <summary>Beyond <see cref="CpgOptions.MessageBytesMax"/>.</summary>
+    /// <summary>The message exceeds <see cref="CpgOptions.MessageBytesMax"/>.</summary>
     TooLarge,
 
-    /// <summary>The ring's queue is full, or more than <see cref="CpgOptions.WaitingBytesMax"/> waits for join lists; try again after deliveries.</summary>
+    /// <summary>The ring's send queue is full, or more than <see cref="CpgOptions.WaitingBytesMax"/> bytes are buffered during a join list exchange. Retry after further deliveries.</summary>
     QueueFull,
 
     /// <summary>The node is leaving or has not started.</summary>
     NotRunning,
 
-    /// <summary>A limit of <see cref="CpgOptions"/> on groups or memberships is reached.</summary>
+    /// <summary>A group or membership limit in <see cref="CpgOptions"/> has been reached.</summary>
     LimitReached,
 }
 
-/// <summary>Answer to a join: the slot names this membership in all later calls and on the wire.</summary>
+/// <summary>The result of a join. The slot identifies the membership in all later calls and on the wire.</summary>
 public readonly record struct JoinResult(GroupStatus Status, uint Slot);
 
-/// <summary>Answer to a send: the counter comes back in <see cref="GroupDelivery.Order"/>, or in <see cref="ICpgEffects.Dropped"/>.</summary>
+/// <summary>The result of a send. The counter identifies the message later in <see cref="GroupDelivery.Order"/> or <see cref="ICpgEffects.Dropped"/>.</summary>
 public readonly record struct SendResult(GroupStatus Status, ulong Counter);
 
-/// <summary>Immutable limits.</summary>
+/// <summary>The immutable limits of the process group service.</summary>
 public sealed record CpgOptions
 {
-    /// <summary>Memberships of one node that the others accept: the bound of their memory.</summary>
+    /// <summary>The maximum number of memberships accepted from any one node. This bounds memory use.</summary>
     public const int MembershipsPerNodeMax = 1 << 18;
 
-    /// <summary>While a view begins and messages wait for the join lists, sends are refused beyond this many waiting bytes.</summary>
+    /// <summary>Sends are rejected while more than this many bytes are buffered during a join list exchange.</summary>
     public const int WaitingBytesMax = 16 * 1024 * 1024;
 
-    /// <summary>The least <see cref="MessageBytesMax"/>: a control message with the longest name has to fit.</summary>
+    /// <summary>The lowest allowed <see cref="MessageBytesMax"/>. A control message with the longest group name must fit.</summary>
     public const int MessageBytesMin = 1024;
 
     public required NodeId Self { get; init; }
 
-    /// <summary>Longest message of a group, bytes: what the ring takes.</summary>
+    /// <summary>The maximum size of a group message in bytes, which is the ring's message limit.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Memberships of this node's sessions, all groups together; at most <see cref="MembershipsPerNodeMax"/>.</summary>
+    /// <summary>The maximum total number of memberships of local sessions. Capped at <see cref="MembershipsPerNodeMax"/>.</summary>
     public int LocalMembershipsMax { get; init; } = MembershipsPerNodeMax;
 }
 
-/// <summary>What groups ask of their surroundings; executed in order.</summary>
+/// <summary>The outputs of <see cref="CpgNode"/>. The host executes them in call order.</summary>
 public interface ICpgEffects
 {
-    /// <summary>Order header and payload as one message of the groups' service, now.</summary>
+    /// <summary>Immediately submits the header and payload to the ring as one process group message.</summary>
     SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level);
 
-    /// <summary>Order this control message (agreed); always taken, in order with <see cref="Submit"/>; lost only with this node.</summary>
+    /// <summary>Submits a control message for agreed delivery, in FIFO order with <see cref="Submit"/>. The message is never rejected and is lost only if this node stops.</summary>
     void SubmitControl(ReadOnlySpan<byte> payload);
 
-    /// <summary>The membership of a group changed. Called for every group, local members or not.</summary>
+    /// <summary>Reports a membership change. Called for every group, with or without local members.</summary>
     void Changed(GroupChange change);
 
-    /// <summary>A message of a group with members at this node, of a group that is watched here, or of a sender of this node. The payload is valid during the call only.</summary>
+    /// <summary>Delivers a message if its group has local members or watchers, or if its sender is local. The payload is valid only during the call.</summary>
     void Message(in GroupDelivery message, ReadOnlySpan<byte> payload);
 
-    /// <summary>An accepted message of this node was ordered, but its sender was no member there: nobody gets it.</summary>
+    /// <summary>Reports that a local message was ordered but not delivered, because its sender was not a group member at that position.</summary>
     void Dropped(ulong counter);
 }

@@ -4,7 +4,7 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>First byte of a message of the groups' service; its upper four bits are zero.</summary>
+/// <summary>The first byte of a process group message. The upper four bits are zero.</summary>
 internal enum GroupMessageKind : byte
 {
     Message = 1,
@@ -13,13 +13,13 @@ internal enum GroupMessageKind : byte
     JoinList = 4,
 }
 
-/// <summary>Writes messages of the groups' service (docs/protocol/wire.md, "Groups").</summary>
+/// <summary>Serializes process group messages (docs/protocol/wire.md, "Groups").</summary>
 internal static class GroupWire
 {
-    /// <summary>Kind and slot before a payload.</summary>
+    /// <summary>The maximum size of the header (kind and slot) that precedes a payload.</summary>
     public const int MessageHeaderBytesMax = 1 + VarintBytesMax;
 
-    /// <summary>Control messages are split at this size, so that they mix with the others' traffic.</summary>
+    /// <summary>Control messages are split at this size, so that they interleave with other nodes' traffic.</summary>
     public const int ControlBytesMax = 32 * 1024;
 
     public const int VarintBytesMax = 5;
@@ -28,7 +28,7 @@ internal static class GroupWire
 
     private const int RingBytes = 2 + 8 + 8;
 
-    /// <summary>Writes the bytes before a payload; returns how many.</summary>
+    /// <summary>Writes the header that precedes a payload and returns its length.</summary>
     public static int WriteMessageHeader(Span<byte> header, uint slot)
     {
         header[0] = (byte)GroupMessageKind.Message;
@@ -55,13 +55,13 @@ internal static class GroupWire
     }
 }
 
-/// <summary>Reads messages of the groups' service. Every read checks what is left; after one that failed nothing more is read.</summary>
+/// <summary>Parses process group messages. Every read is bounds-checked, and all reads after a failed one also fail.</summary>
 internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
 {
-    /// <summary>What was not read yet.</summary>
+    /// <summary>The unread bytes.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = bytes;
 
-    /// <summary>A read went beyond the end, or found a number in no valid form.</summary>
+    /// <summary>True if a read went past the end or found an invalid varint.</summary>
     public bool HasFailed { get; private set; }
 
     public readonly bool IsAtEnd => Rest.IsEmpty;
@@ -72,7 +72,7 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
         return read.IsEmpty ? (byte)0 : read[0];
     }
 
-    /// <summary>A 32-bit number in its shortest form, seven bits a byte, low ones first.</summary>
+    /// <summary>Reads a 32-bit varint: seven bits per byte, least significant first. Only the shortest encoding is accepted.</summary>
     public uint Varint()
     {
         uint value = 0;

@@ -2,18 +2,18 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>The exchange at the beginning of a view: what each member says of its own memberships. Pure structure.</summary>
-/// <remarks>A list that makes no sense counts as an empty one: nobody waits for ever, and all members see the same. Memory is bounded by <see cref="CpgOptions.MembershipsPerNodeMax"/> per member.</remarks>
+/// <summary>Collects the join lists at the start of a view. In its join list, each node reports its own group memberships.</summary>
+/// <remarks>A malformed list counts as empty, so the exchange still ends and all nodes get the same result. Memory is bounded by <see cref="CpgOptions.MembershipsPerNodeMax"/> entries per node.</remarks>
 internal sealed class JoinLists
 {
     private readonly List<(ViewMember Name, JoinList List)> _lists = [];
     private RingId _ring;
     private int _missing;
 
-    /// <summary>A view has begun and not all of its lists are in.</summary>
+    /// <summary>True while an exchange is in progress.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>The last list that was missing is in.</summary>
+    /// <summary>True once the join lists of all view members have arrived.</summary>
     public bool IsComplete => IsActive && _missing == 0;
 
     public void Begin(View view)
@@ -31,10 +31,10 @@ internal sealed class JoinLists
         IsActive = false;
     }
 
-    /// <summary>Members, ascending, and what came of their lists.</summary>
+    /// <summary>The view members in ascending order, each with the part of its list received so far.</summary>
     public IReadOnlyList<(ViewMember Name, JoinList List)> All => _lists;
 
-    /// <summary>Takes a part of a list; null when it was taken, else why not.</summary>
+    /// <summary>Adds one part of a join list. Returns null on success, or else the reason for rejecting it.</summary>
     public GroupError? Take(in Delivery delivery, ReadOnlySpan<byte> message)
     {
         var reader = new GroupMessageReader(message[1..]);
@@ -68,7 +68,7 @@ internal sealed class JoinLists
     }
 }
 
-/// <summary>What one member says of its memberships: groups ascending by bytes, in each the sessions ascending, in parts as they came.</summary>
+/// <summary>One node's memberships, sorted by group name bytes and then by session, stored in the parts in which they arrived.</summary>
 internal sealed class JoinList
 {
     private readonly byte[] _lastName = new byte[GroupName.BytesMax];
@@ -76,13 +76,13 @@ internal sealed class JoinList
     private uint _lastSession;
     private int _entries;
 
-    /// <summary>Bodies that were checked.</summary>
+    /// <summary>The bodies of the validated parts.</summary>
     public List<byte[]> Parts { get; } = [];
 
-    /// <summary>Its last part is in, or it was refused.</summary>
+    /// <summary>True if the last part has arrived or the list was rejected.</summary>
     public bool IsClosed { get; set; }
 
-    /// <summary>Checks a part against what came before it and keeps a copy.</summary>
+    /// <summary>Validates a part, including its sort order relative to earlier parts, and stores a copy.</summary>
     public bool TryAdd(ReadOnlySpan<byte> body)
     {
         var reader = new JoinListReader(body);
@@ -122,10 +122,10 @@ internal ref struct JoinListReader(ReadOnlySpan<byte> body)
     private uint _left;
     private bool _isRefused;
 
-    /// <summary>The group of the entry read last.</summary>
+    /// <summary>The group name of the entry that was read last.</summary>
     public ReadOnlySpan<byte> Name { get; private set; }
 
-    /// <summary>It is not what the format says.</summary>
+    /// <summary>True if the part is malformed.</summary>
     public readonly bool HasFailed => _isRefused || _reader.HasFailed;
 
     public bool TryNext(out JoinListEntry entry)
@@ -152,7 +152,7 @@ internal ref struct JoinListReader(ReadOnlySpan<byte> body)
     }
 }
 
-/// <summary>Writes the join list of this node, in parts of at most <paramref name="partBytes"/>.</summary>
+/// <summary>Submits this node's join list in parts of at most <paramref name="partBytes"/> bytes.</summary>
 internal sealed class JoinListWriter(RingId ring, int partBytes, ICpgEffects effects)
 {
     private const int EntryBytesMax = 3 * GroupWire.VarintBytesMax;
@@ -180,7 +180,7 @@ internal sealed class JoinListWriter(RingId ring, int partBytes, ICpgEffects eff
         return (int)_number;
     }
 
-    /// <summary>Writes as many memberships of one group as the part has room for, at least one; returns how many.</summary>
+    /// <summary>Writes as many memberships of one group as fit in the current part, at least one, and returns their number.</summary>
     private int WriteGroup(ReadOnlySpan<Membership> memberships)
     {
         Span<byte> name = stackalloc byte[GroupName.BytesMax];

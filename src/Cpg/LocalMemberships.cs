@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Membership.Cpg;
 
-/// <summary>A membership of a session of this node, from its request on.</summary>
+/// <summary>A local session's group membership, tracked from the moment of the join request.</summary>
 internal sealed class LocalMembership(uint slot, uint session, string group)
 {
     public uint Slot { get; } = slot;
@@ -11,11 +11,11 @@ internal sealed class LocalMembership(uint slot, uint session, string group)
 
     public string Group { get; } = group;
 
-    /// <summary>Its leave is under way.</summary>
+    /// <summary>True if a leave has been submitted but not yet delivered.</summary>
     public bool IsLeaving { get; set; }
 }
 
-/// <summary>What this node's sessions asked for: ahead of the order by what is under way. Pure structure.</summary>
+/// <summary>The memberships that local sessions have requested. Unlike the replicated state, this includes requests not yet delivered.</summary>
 internal sealed class LocalMemberships(int max)
 {
     private readonly Dictionary<uint, LocalMembership> _bySlot = [];
@@ -23,14 +23,14 @@ internal sealed class LocalMemberships(int max)
     private readonly Dictionary<uint, HashSet<uint>> _bySession = [];
     private uint _lastSlot;
 
-    /// <summary>No further membership fits, or no slot is left at this boot.</summary>
+    /// <summary>True if the membership limit is reached or this incarnation has used up all slot numbers.</summary>
     public bool IsFull => _bySlot.Count >= max || _lastSlot == uint.MaxValue;
 
     public bool Has(uint session, string group) => _byName.ContainsKey((session, group));
 
     public bool TryGet(uint slot, [NotNullWhen(true)] out LocalMembership? membership) => _bySlot.TryGetValue(slot, out membership);
 
-    /// <summary>Adds a membership under a slot that was never used.</summary>
+    /// <summary>Adds a membership with a new, never used slot number.</summary>
     public LocalMembership Add(uint session, string group)
     {
         var membership = new LocalMembership(++_lastSlot, session, group);
@@ -41,7 +41,7 @@ internal sealed class LocalMemberships(int max)
         return membership;
     }
 
-    /// <summary>The order ended it.</summary>
+    /// <summary>Removes a membership after its removal from the replicated state.</summary>
     public void Remove(uint slot)
     {
         if (!_bySlot.Remove(slot, out var membership)) return;
@@ -51,7 +51,7 @@ internal sealed class LocalMemberships(int max)
         if (slots.Count == 0) _bySession.Remove(membership.Session);
     }
 
-    /// <summary>Slots of a session whose leave is not under way, ascending; they are leaving now.</summary>
+    /// <summary>Marks all of a session's memberships as leaving and returns the newly marked slots in ascending order.</summary>
     public uint[] EndSession(uint session)
     {
         if (!_bySession.TryGetValue(session, out var slots)) return [];

@@ -2,8 +2,8 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>Messages that wait, in their order, for the groups of a new view to be known. Pure structure.</summary>
-/// <remarks>Payloads are copied into chunks. It is bounded by what all members have queued when their sends begin to be refused (<see cref="CpgOptions.WaitingBytesMax"/>).</remarks>
+/// <summary>Buffers delivered messages, in order, until the join list exchange of a new view ends.</summary>
+/// <remarks>Payloads are copied into chunks. The size is bounded, because all nodes reject new sends above <see cref="CpgOptions.WaitingBytesMax"/>; only messages already queued can follow.</remarks>
 internal sealed class MessageBuffer
 {
     private const int ChunkBytes = 64 * 1024;
@@ -15,7 +15,7 @@ internal sealed class MessageBuffer
 
     private readonly record struct Entry(Delivery Delivery, byte[] Chunk, int Offset, int Length);
 
-    /// <summary>Memory in use.</summary>
+    /// <summary>The memory in use, in bytes.</summary>
     public long Bytes { get; private set; }
 
     public int Count => _entries.Count;
@@ -29,7 +29,7 @@ internal sealed class MessageBuffer
         Bytes += payload.Length + EntryBytes;
     }
 
-    /// <summary>A message in its place; its payload is valid until <see cref="Clear"/>.</summary>
+    /// <summary>Returns the message at an index. The payload is valid until <see cref="Clear"/>.</summary>
     public ReadOnlySpan<byte> Read(int index, out Delivery delivery)
     {
         var entry = _entries[index];

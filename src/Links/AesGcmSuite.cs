@@ -3,15 +3,15 @@ using System.Security.Cryptography;
 
 namespace Membership.Links;
 
-/// <summary>The production ciphers: AES-256-GCM, and ChaCha20-Poly1305 for what machines without AES instructions seal.</summary>
-/// <remarks>OpenSSL contexts are set up once per key and reused, so that neither sealing nor a wrong tag allocates or throws. Where libcrypto
-/// cannot be loaded the framework's ciphers are used (<see cref="FrameworkCipher"/>).</remarks>
+/// <summary>The production ciphers: AES-256-GCM, and ChaCha20-Poly1305 for traffic from hosts without AES instructions.</summary>
+/// <remarks>OpenSSL contexts are created once per key and reused, so neither encryption nor a failed tag check allocates or throws. If libcrypto
+/// cannot be loaded, the .NET ciphers are used (<see cref="FrameworkCipher"/>).</remarks>
 public sealed class AesGcmSuite : ICipherSuite
 {
     private readonly LibCrypto? _libCrypto;
 
-    /// <summary>Checks itself: seals, opens, flips one bit, which must be refused.</summary>
-    /// <exception cref="CryptographicException">The machine's cryptography does not work; the node must not start.</exception>
+    /// <summary>Creates the suite and runs a self-test: a message must survive a round trip and must be rejected after one bit is flipped.</summary>
+    /// <exception cref="CryptographicException">The self-test failed. The node must not start.</exception>
     public AesGcmSuite() : this(LibCrypto.Instance, HasAesInstructions)
     {
     }
@@ -24,7 +24,7 @@ public sealed class AesGcmSuite : ICipherSuite
         SelfTest(SealAlgorithm.ChaCha20Poly1305);
     }
 
-    /// <summary>True when this process seals through libcrypto directly.</summary>
+    /// <summary>True if this process calls libcrypto directly instead of using the .NET ciphers.</summary>
     public bool UsesLibCrypto => _libCrypto is not null;
 
     public SealAlgorithm Preferred { get; }
@@ -36,7 +36,7 @@ public sealed class AesGcmSuite : ICipherSuite
 
     public ICipher Create(ReadOnlySpan<byte> key, SealAlgorithm algorithm)
     {
-        if (key.Length != KeyRing.KeyBytes) throw new ArgumentException($"a key has {KeyRing.KeyBytes} bytes, not {key.Length}", nameof(key));
+        if (key.Length != KeyRing.KeyBytes) throw new ArgumentException($"a key must be {KeyRing.KeyBytes} bytes long, not {key.Length}", nameof(key));
         return _libCrypto is null ? new FrameworkCipher(key, algorithm) : new LibCryptoCipher(_libCrypto, key, algorithm);
     }
 
@@ -54,11 +54,11 @@ public sealed class AesGcmSuite : ICipherSuite
         var opens = cipher.TryOpen(nonce, key, sealedBytes, text) && text.IndexOfAnyExcept((byte)2) < 0;
         sealedBytes[3] ^= 1;
         if (opens && !cipher.TryOpen(nonce, key, sealedBytes, text)) return;
-        throw new CryptographicException($"self-test of {algorithm} failed: this machine's cryptography cannot be trusted. Check libcrypto.");
+        throw new CryptographicException($"the {algorithm} self-test failed, so encryption on this host cannot be trusted. Check the libcrypto installation.");
     }
 }
 
-/// <summary>One key in OpenSSL; a context for each direction, made at first use.</summary>
+/// <summary>An OpenSSL cipher for one key. The encryption and decryption contexts are created on first use.</summary>
 internal sealed class LibCryptoCipher : ICipher
 {
     private readonly LibCrypto _library;
@@ -76,14 +76,14 @@ internal sealed class LibCryptoCipher : ICipher
 
     ~LibCryptoCipher() => Release();
 
-    /// <summary>The key's memory, for the test that it is zeroed.</summary>
+    /// <summary>Exposes the key buffer so that a test can check that it is zeroed.</summary>
     internal ReadOnlySpan<byte> KeyMemory => _key;
 
     public void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
     {
         Invariant.Holds(nonce.Length == 12 && sealedBytes.Length == plaintext.Length + ICipher.TagBytes, "LINKS-1", $"nonce {nonce.Length}, text {plaintext.Length}, sealed {sealedBytes.Length} bytes");
         if (_sealing == 0) _sealing = _library.NewContext(_algorithm, _key, seals: true);
-        if (!_library.Seal(_sealing, nonce, associatedData, plaintext, sealedBytes)) throw new CryptographicException("libcrypto could not seal");
+        if (!_library.Seal(_sealing, nonce, associatedData, plaintext, sealedBytes)) throw new CryptographicException("libcrypto failed to encrypt a datagram");
         GC.KeepAlive(this);
     }
 
@@ -111,8 +111,8 @@ internal sealed class LibCryptoCipher : ICipher
     }
 }
 
-/// <summary>One key in the framework's ciphers, whose own opening throws on a wrong tag.</summary>
-/// <remarks>Both ciphers are a stream under a nonce: sealing the ciphertext gives the text, and sealing that text again gives the tag it must have.</remarks>
+/// <summary>A cipher for one key on top of the .NET AEAD classes. It avoids their Decrypt methods, which throw on a wrong tag.</summary>
+/// <remarks>Both algorithms XOR the data with a key stream. Encrypting the ciphertext with the same nonce therefore yields the plaintext, and encrypting that plaintext yields the expected tag.</remarks>
 internal sealed class FrameworkCipher : ICipher
 {
     private readonly AesGcm? _aes;

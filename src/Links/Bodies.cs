@@ -3,56 +3,56 @@ using System.Text;
 
 namespace Membership.Links;
 
-/// <summary>First byte of a sealed body.</summary>
+/// <summary>The type of an encrypted datagram body, stored in its first byte.</summary>
 internal enum BodyKind : byte
 {
-    /// <summary>A report that wants no answer.</summary>
+    /// <summary>A connectivity report that needs no reply.</summary>
     Heartbeat = 1,
 
-    /// <summary>A report that wants a <see cref="ProbeReply"/> at once.</summary>
+    /// <summary>A connectivity report that requests an immediate <see cref="ProbeReply"/>.</summary>
     Probe,
 
-    /// <summary>The answer to a probe; echoes its stamp.</summary>
+    /// <summary>The reply to a probe. It echoes the probe's timestamp.</summary>
     ProbeReply,
 
-    /// <summary>Padding up to the size under test; wants an <see cref="PathReply"/>.</summary>
+    /// <summary>A path MTU probe, padded to the size under test. It requests a <see cref="PathReply"/>.</summary>
     PathProbe,
 
-    /// <summary>A datagram of the named size arrived.</summary>
+    /// <summary>Confirms that a path MTU probe of the given size arrived.</summary>
     PathReply,
 
-    /// <summary>Probe these nodes, and whomever you have not heard within one pace.</summary>
+    /// <summary>Asks the receiver to probe the listed nodes and any peer that has been silent for one heartbeat interval.</summary>
     Suspicion,
 
-    /// <summary>This boot leaves; nothing follows.</summary>
+    /// <summary>Announces that the sender's incarnation is shutting down and will send nothing more.</summary>
     Leaving,
 
-    /// <summary>A frame for every receiver.</summary>
+    /// <summary>An upper-layer frame that any receiver accepts.</summary>
     Frame,
 
-    /// <summary>A frame for one node, boot and link.</summary>
+    /// <summary>An upper-layer frame that is valid for only one node, incarnation and link.</summary>
     TargetedFrame,
 
-    /// <summary>A piece of a frame for every receiver.</summary>
+    /// <summary>A fragment of a <see cref="Frame"/>.</summary>
     Fragment,
 
-    /// <summary>A piece of a frame for one node, boot and link.</summary>
+    /// <summary>A fragment of a <see cref="TargetedFrame"/>.</summary>
     TargetedFragment,
 
-    /// <summary><see cref="Heartbeat"/> with node ids (wire version 2).</summary>
+    /// <summary>A <see cref="Heartbeat"/> that lists node ids instead of a bitmask (wire version 2).</summary>
     NamedHeartbeat,
 
-    /// <summary><see cref="Probe"/> with node ids.</summary>
+    /// <summary>A <see cref="Probe"/> that lists node ids instead of a bitmask.</summary>
     NamedProbe,
 
-    /// <summary><see cref="ProbeReply"/> with node ids.</summary>
+    /// <summary>A <see cref="ProbeReply"/> that lists node ids instead of a bitmask.</summary>
     NamedProbeReply,
 
-    /// <summary><see cref="Suspicion"/> with node ids.</summary>
+    /// <summary>A <see cref="Suspicion"/> that lists node ids instead of a bitmask.</summary>
     NamedSuspicion,
 }
 
-/// <summary>For whom a body is: node, boot and link. Checked after opening.</summary>
+/// <summary>The node, incarnation and link to which a body is addressed. The receiver checks it after decryption.</summary>
 internal readonly record struct BodyTarget(NodeId Node, ulong BootShort, LinkId Link)
 {
     public const int Bytes = 11;
@@ -70,30 +70,30 @@ internal readonly record struct BodyTarget(NodeId Node, ulong BootShort, LinkId 
     }
 }
 
-/// <summary>What the sender knows and hears: body of heartbeats, probes and probe replies, behind kind and target.</summary>
-/// <param name="Sequence">Counts the reports to this target on this link; gaps are loss.</param>
-/// <param name="IsNear">The sender promises the next one within one pace (else within the far pace).</param>
-/// <param name="HeardLinks">Bit per link on which the sender hears the target.</param>
-/// <param name="Row">Nodes with which the sender has two-way contact, itself included.</param>
+/// <summary>The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.</summary>
+/// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
+/// <param name="IsNear">True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer non-neighbour interval applies.</param>
+/// <param name="HeardLinks">One bit for each link on which the sender receives from the target.</param>
+/// <param name="Row">The nodes with which the sender has two-way contact, including itself.</param>
 /// <param name="Stamp">The sender's clock in microseconds, modulo 2^32.</param>
-/// <param name="Echo">The target's latest stamp on this link; 0 = none.</param>
-/// <param name="HeldMicroseconds">How long ago that stamp arrived.</param>
+/// <param name="Echo">The latest timestamp received from the target on this link, or 0 if there is none.</param>
+/// <param name="HeldMicroseconds">The time since the echoed timestamp arrived.</param>
 internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLinks, NodeSet Row, uint Stamp, uint Echo, uint HeldMicroseconds)
 {
-    /// <summary>Bytes with the row as bits by node order (wire version 1).</summary>
+    /// <summary>The encoded size in wire version 1, where node sets are bitmasks over node table positions.</summary>
     public const int Bytes = HeadBytes + sizeof(ulong) + ClockBytes;
 
     private const int HeadBytes = 6;
     private const int ClockBytes = 12;
 
-    /// <summary>Bytes with the row as node ids.</summary>
+    /// <summary>The encoded size in wire version 2, where node sets are lists of node ids.</summary>
     public int NamedBytes => HeadBytes + ClockBytes + NodeList.Bytes(Row);
 
-    /// <summary>Reads a report whose row is bits over a table that both sides have.</summary>
+    /// <summary>Reads a report whose node set is a bitmask. Both nodes must have the same node table.</summary>
     public static Report Read(ReadOnlySpan<byte> body) =>
         Read(body, body[(HeadBytes + sizeof(ulong))..], new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body[HeadBytes..])));
 
-    /// <summary>Reads a report whose row is node ids.</summary>
+    /// <summary>Reads a report whose node set is a list of node ids.</summary>
     public static bool TryReadNamed(ReadOnlySpan<byte> body, NodeTable nodes, out Report report)
     {
         report = default;
@@ -140,18 +140,18 @@ internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLin
     }
 }
 
-/// <summary>Head of a piece of a frame: which frame, which piece, how long the frame and each piece but the last are.</summary>
+/// <summary>The header of a fragment: frame number, fragment index and count, frame length, and the length of every fragment except the last.</summary>
 internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Count, int FrameBytes, int PieceBytes)
 {
     public const int Bytes = 12;
 
-    /// <summary>A frame travels in at most this many pieces.</summary>
+    /// <summary>The maximum number of fragments per frame.</summary>
     public const int CountMax = 64;
 
-    /// <summary>Where this piece begins in the frame.</summary>
+    /// <summary>The byte offset of this fragment in the frame.</summary>
     public int Offset => Index * PieceBytes;
 
-    /// <summary>False for a header that fits no frame we would cut, whatever its numbers are.</summary>
+    /// <summary>Reads a header and returns false if a correct sender could not have produced it. Safe for arbitrary field values.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, int payloadBytes, out FragmentHeader header)
     {
         header = new FragmentHeader(
@@ -176,47 +176,47 @@ internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Coun
     }
 }
 
-/// <summary>What a handshake message is.</summary>
+/// <summary>The type of a handshake message.</summary>
 internal enum HandshakeKind : byte
 {
-    /// <summary>Here I am; prove yourself by this challenge.</summary>
+    /// <summary>Announces the sender and challenges the receiver to prove that it is live.</summary>
     Hello = 1,
 
-    /// <summary>The answer to a hello, with a challenge of its own.</summary>
+    /// <summary>The reply to a hello. It echoes the hello's challenge and carries a new one.</summary>
     Challenge,
 
-    /// <summary>The answer to a challenge.</summary>
+    /// <summary>The reply to a challenge. It echoes that challenge.</summary>
     Response,
 }
 
-/// <summary>128 random bits that only a live peer can return.</summary>
+/// <summary>A 128-bit random challenge. A live peer can echo it, but a replayed datagram cannot.</summary>
 internal readonly record struct ChallengeBits(ulong Low, ulong High)
 {
     public bool IsNone => Low == 0 && High == 0;
 }
 
-/// <summary>Body of all three handshake messages. FROZEN: every version of the product writes and reads exactly this.</summary>
+/// <summary>The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.</summary>
 internal readonly record struct HandshakeBody(
     HandshakeKind Kind, BodyTarget Target, byte VersionMin, byte VersionMax, SealAlgorithm Algorithm, BootId Boot, ulong ConfigurationDigest,
     ChallengeBits Challenge, ChallengeBits Echo)
 {
-    /// <summary>Digest of what two nodes must share to be in one ring; 0 from a sender that speaks only wire version 1.</summary>
+    /// <summary>The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.</summary>
     public ulong RingDigest { get; init; }
 
-    /// <summary>Bytes of the product version, ASCII, padded with zeros.</summary>
+    /// <summary>The size of the product version field, which is zero-padded ASCII.</summary>
     public const int ProductBytes = 32;
 
-    /// <summary>Where the ring digest is in the product version: readers stop at the zero before it. Senders that speak only version 1 may have text there.</summary>
+    /// <summary>The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire version 1 sender may have text at this offset.</summary>
     private const int RingDigestAt = ProductBytes - sizeof(ulong);
 
-    /// <summary>Longest text that leaves room for a zero and the ring digest.</summary>
+    /// <summary>The maximum length of the product version, which leaves space for a zero byte and the ring digest.</summary>
     private const int ProductTextMax = RingDigestAt - 1;
 
     private const int ProductAt = 1 + BodyTarget.Bytes + 3 + 16 + 8 + 16 + 16;
 
     public const int Bytes = ProductAt + ProductBytes;
 
-    /// <summary>False for a kind or algorithm that the frozen format does not have.</summary>
+    /// <summary>Reads a handshake body. Returns false if the length, kind or algorithm is not part of the frozen format.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out HandshakeBody message)
     {
         message = default;
@@ -245,7 +245,7 @@ internal readonly record struct HandshakeBody(
         if (VersionMax >= WireHeader.NamesNodes) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductAt + RingDigestAt)..], RingDigest);
     }
 
-    /// <summary>The sender's product version, for the operator; anything but printable ASCII is shown as '?'.</summary>
+    /// <summary>Reads the sender's product version for display. Bytes other than printable ASCII become '?'.</summary>
     public static string Product(ReadOnlySpan<byte> body)
     {
         Span<char> text = stackalloc char[ProductBytes];
@@ -258,7 +258,7 @@ internal readonly record struct HandshakeBody(
         return text[..length].ToString();
     }
 
-    /// <summary>The product version as it travels: cut to fit.</summary>
+    /// <summary>Encodes the product version as ASCII, truncated to fit its field.</summary>
     public static byte[] EncodeProduct(string product)
     {
         var bytes = Encoding.ASCII.GetBytes(product);
@@ -268,19 +268,19 @@ internal readonly record struct HandshakeBody(
     private static ulong UInt64(ReadOnlySpan<byte> body, int at) => BinaryPrimitives.ReadUInt64LittleEndian(body[at..]);
 }
 
-/// <summary>Body of a suspicion: who is suspected, and how long the sender has not heard them.</summary>
+/// <summary>The body of a suspicion message: the suspected nodes, and how long the sender has received nothing from them.</summary>
 internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence)
 {
-    /// <summary>Bytes with the suspects as bits by node order (wire version 1).</summary>
+    /// <summary>The encoded size in wire version 1, where the suspects are a bitmask over node table positions.</summary>
     public const int Bytes = sizeof(ulong) + sizeof(uint);
 
-    /// <summary>Most bytes with the suspects as node ids.</summary>
+    /// <summary>The maximum encoded size when the suspects are a list of node ids.</summary>
     public const int NamedBytesMax = sizeof(uint) + NodeList.BytesMax;
 
-    /// <summary>Bytes with the suspects as node ids.</summary>
+    /// <summary>The encoded size when the suspects are a list of node ids.</summary>
     public int NamedBytes => sizeof(uint) + NodeList.Bytes(Suspects);
 
-    /// <summary>Reads a suspicion whose suspects are node ids.</summary>
+    /// <summary>Reads a suspicion message whose suspects are a list of node ids.</summary>
     public static bool TryReadNamed(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
     {
         suspicion = default;

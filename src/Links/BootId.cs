@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Membership.Links;
 
-/// <summary>128 random bits drawn once per start of a daemon; two starts of one node never share it.</summary>
-/// <remarks>Drawn by the host (the operating system's generator in the daemon, the seed in the simulator).</remarks>
+/// <summary>Identifies an incarnation (one run of a node's daemon) by 128 random bits generated at startup.</summary>
+/// <remarks>The host generates the id: the daemon uses the operating system's random number generator, and the simulator uses its seed.</remarks>
 public readonly record struct BootId(ulong High, ulong Low)
 {
-    /// <summary>The half that travels in clear headers and in ring ids; enough to tell boots of one node apart.</summary>
+    /// <summary>The low 64 bits, used in plaintext headers and ring ids. They suffice to distinguish the incarnations of one node.</summary>
     public ulong Short => Low;
 
-    /// <summary>32 hex digits.</summary>
+    /// <summary>Formats the id as 32 hexadecimal digits.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{High:x16}{Low:x16}");
 }

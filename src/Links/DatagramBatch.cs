@@ -1,12 +1,12 @@
 namespace Membership.Links;
 
-/// <summary>Datagrams of one link that leave in one call: the same targets, equal sizes but for a shorter last one.</summary>
+/// <summary>Datagrams that are sent on one link in a single call. All have the same targets and size, except that the last may be shorter.</summary>
 internal sealed class DatagramBatch
 {
-    /// <summary>Bytes that one call can carry (the kernel's limit for one segmented send is 65507 over IPv4).</summary>
+    /// <summary>The maximum batch size in bytes. The kernel's limit for one segmented send is 65507 over IPv4.</summary>
     public const int BytesMax = 65_000;
 
-    /// <summary>Datagrams that one call can carry (UDP_MAX_SEGMENTS of Linux).</summary>
+    /// <summary>The maximum number of datagrams in a batch (UDP_MAX_SEGMENTS on Linux).</summary>
     public const int SegmentsMax = 64;
 
     private readonly byte[] _bytes = GC.AllocateArray<byte>(BytesMax, pinned: true);
@@ -21,14 +21,14 @@ internal sealed class DatagramBatch
 
     public ReadOnlySpan<byte> Datagrams => _bytes.AsSpan(0, _used);
 
-    /// <summary>True when a datagram of this size to these targets may join what is here.</summary>
+    /// <summary>Returns true if a datagram with these targets and this size can be appended to the batch.</summary>
     public bool Fits(NodeSet targets, int bytes) =>
         Count == 0 || (!_isClosed && Targets == targets && bytes <= SegmentBytes && Count < SegmentsMax && _used + bytes <= BytesMax);
 
-    /// <summary>Room for one more datagram, to be filled by the caller; <see cref="Fits"/> was asked before.</summary>
+    /// <summary>Reserves space for one datagram, which the caller fills. The caller must check <see cref="Fits"/> first.</summary>
     public Span<byte> Add(NodeSet targets, int bytes)
     {
-        Invariant.Holds(Fits(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes beside {Count} datagrams");
+        Invariant.Holds(Fits(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes do not fit in a batch of {Count} datagrams");
         if (Count == 0)
         {
             Targets = targets;

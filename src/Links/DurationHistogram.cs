@@ -1,9 +1,9 @@
 namespace Membership.Links;
 
-/// <summary>Counts durations in fixed buckets, with the sum of each. One writer; <see cref="Read"/> on the writer's thread only. Allocates nothing per duration.</summary>
+/// <summary>A histogram of durations with a count and a sum per fixed bucket. Adding does not allocate. Only one thread may add and call <see cref="Read"/>.</summary>
 public sealed class DurationHistogram
 {
-    /// <summary>Upper edges of the buckets, nanoseconds, inclusive; one more bucket takes what is longer.</summary>
+    /// <summary>The inclusive upper bounds of the buckets in nanoseconds. An additional bucket holds longer durations.</summary>
     public static ReadOnlySpan<long> UpperEdges =>
     [
         50_000, 100_000, 250_000, 500_000,
@@ -14,7 +14,7 @@ public sealed class DurationHistogram
     private readonly long[] _counts = new long[UpperEdges.Length + 1];
     private readonly long[] _sums = new long[UpperEdges.Length + 1];
 
-    /// <summary>Adds a duration in nanoseconds; a negative one counts as none.</summary>
+    /// <summary>Adds a duration in nanoseconds. A negative duration counts as zero.</summary>
     public void Add(long nanoseconds)
     {
         nanoseconds = Math.Max(0, nanoseconds);
@@ -28,21 +28,21 @@ public sealed class DurationHistogram
     /// <summary>Adds a duration.</summary>
     public void Add(TimeSpan duration) => Add(duration.Ticks * TimeSpan.NanosecondsPerTick);
 
-    /// <summary>A copy of what was counted since the start.</summary>
+    /// <summary>Returns a snapshot of the cumulative counts and sums.</summary>
     public DurationCounts Read() => new([.. _counts], [.. _sums]);
 }
 
-/// <summary>What a <see cref="DurationHistogram"/> had counted at one moment.</summary>
-/// <param name="Counts">Durations of each bucket; the last one has no upper edge.</param>
-/// <param name="Sums">Nanoseconds of each bucket, all its durations together.</param>
+/// <summary>A snapshot of a <see cref="DurationHistogram"/>.</summary>
+/// <param name="Counts">The number of durations in each bucket. The last bucket has no upper bound.</param>
+/// <param name="Sums">The sum of the durations in each bucket, in nanoseconds.</param>
 public sealed record DurationCounts(IReadOnlyList<long> Counts, IReadOnlyList<long> Sums)
 {
-    /// <summary>Nothing counted.</summary>
+    /// <summary>The snapshot of an empty histogram.</summary>
     public static readonly DurationCounts None = new DurationHistogram().Read();
 
-    /// <summary>How many durations.</summary>
+    /// <summary>The total number of durations.</summary>
     public long Count => Counts.Sum();
 
-    /// <summary>All of them together, nanoseconds.</summary>
+    /// <summary>The sum of all durations in nanoseconds.</summary>
     public long Sum => Sums.Sum();
 }

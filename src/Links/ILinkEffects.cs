@@ -1,143 +1,143 @@
 namespace Membership.Links;
 
-/// <summary>What is known of the way to a peer.</summary>
+/// <summary>The reachability of a peer over all its links.</summary>
 public enum PeerState
 {
-    /// <summary>No handshake with its present boot yet.</summary>
+    /// <summary>No handshake with the peer's current incarnation has completed yet.</summary>
     Unknown,
 
-    /// <summary>All its links have been silent for link_down and probes went unanswered, or its process is proven gone.</summary>
+    /// <summary>All links to the peer have been silent for link_down and probes went unanswered, or its process is known to have ended.</summary>
     Dead,
 
-    /// <summary>I hear it, but it reports that it does not hear me (or its handshake with me is not complete on its side).</summary>
+    /// <summary>This node receives from the peer, but the peer reports receiving nothing from this node or has not completed the handshake.</summary>
     OneWay,
 
-    /// <summary>Handshake complete both ways, I hear it and it reports hearing me. Only such a peer is a candidate for membership.</summary>
+    /// <summary>Both nodes have completed the handshake and receive from each other. Only reachable peers are candidates for ring membership.</summary>
     Reachable,
 }
 
-/// <summary>Why a peer changed its state.</summary>
+/// <summary>The reason for a change of a peer's state.</summary>
 public enum PeerReason
 {
-    /// <summary>First contact with this boot.</summary>
+    /// <summary>The first handshake with this incarnation of the peer completed.</summary>
     Handshake,
 
-    /// <summary>Heard (again), both ways.</summary>
+    /// <summary>Two-way contact was established or restored.</summary>
     Heard,
 
-    /// <summary>Silent on all links for link_down.</summary>
+    /// <summary>The peer was silent on all links for link_down.</summary>
     Silent,
 
-    /// <summary>A hint (port unreachable, closed tripwire) and 100 ms of unanswered probes.</summary>
+    /// <summary>Probes went unanswered for 100 ms after a sign of a crash (ICMP port unreachable or a closed tripwire connection).</summary>
     ProcessGone,
 
-    /// <summary>A new boot id proved itself: the old incarnation is over.</summary>
+    /// <summary>A new incarnation of the peer completed the handshake, so the previous one has ended.</summary>
     Restarted,
 
-    /// <summary>A boot proved itself again after another one had taken its place. No restart does that: two machines act as this node.</summary>
+    /// <summary>An incarnation that had been replaced completed the handshake again. A restart cannot cause this: two hosts are using the same node id.</summary>
     Returned,
 
-    /// <summary>The peer reports that it does not hear me.</summary>
+    /// <summary>The peer reports that it receives nothing from this node.</summary>
     NotHeardByPeer,
 
-    /// <summary>The peer said it leaves.</summary>
+    /// <summary>The peer announced that it is shutting down.</summary>
     Left,
 
-    /// <summary>This node was given another configuration: the peer is not in it, or speaks only wire version 1, which needs equal configurations.</summary>
+    /// <summary>This node's configuration changed, and the peer either was removed or supports only wire version 1, which requires identical configurations.</summary>
     Reconfigured,
 }
 
 /// <summary>State of one link to one peer.</summary>
 public enum LinkState
 {
-    /// <summary>Not heard for link_down.</summary>
+    /// <summary>Nothing has been received on the link for link_down.</summary>
     Down,
 
-    /// <summary>I hear the peer on it, the peer does not hear me on it, or the other way round.</summary>
+    /// <summary>The link carries traffic in only one direction.</summary>
     OneWay,
 
-    /// <summary>Heard both ways.</summary>
+    /// <summary>The link carries traffic in both directions.</summary>
     Up,
 }
 
-/// <summary>Unauthenticated evidence from the host; never a verdict, it only starts probes.</summary>
+/// <summary>An unauthenticated sign that a peer has crashed. A hint only triggers probes; it never marks a peer dead by itself.</summary>
 public enum LinkHint
 {
-    /// <summary>ICMP port unreachable came back for a datagram to the peer.</summary>
+    /// <summary>A datagram to the peer caused an ICMP port unreachable error.</summary>
     PortUnreachable,
 
-    /// <summary>The tripwire connection to the peer closed or was reset.</summary>
+    /// <summary>The tripwire (an idle TCP connection that detects a crash) to the peer was closed or reset.</summary>
     TripwireClosed,
 }
 
-/// <summary>Why a received datagram was dropped. One counter each.</summary>
+/// <summary>The reason why a received datagram was dropped. Each reason has its own counter.</summary>
 public enum DropReason
 {
-    /// <summary>Shorter than header and tag.</summary>
+    /// <summary>The datagram is too short for a header, a body and a tag.</summary>
     TooShort,
 
-    /// <summary>Longer than any datagram of ours, or its length field differs from what arrived.</summary>
+    /// <summary>The datagram exceeds the maximum size, or its length field does not match its size.</summary>
     BadLength,
 
-    /// <summary>First byte is not a version this node speaks.</summary>
+    /// <summary>The first byte specifies a wire version that this node does not support.</summary>
     UnknownVersion,
 
-    /// <summary>Source address is not configured for the sender.</summary>
+    /// <summary>The source address is not configured for the claimed sender.</summary>
     UnknownSource,
 
-    /// <summary>Sender is not configured, or it is this node.</summary>
+    /// <summary>The sender is not a configured node, or is this node itself.</summary>
     UnknownSender,
 
-    /// <summary>Key id is not in the key ring.</summary>
+    /// <summary>The key id is not in the key ring.</summary>
     UnknownKey,
 
-    /// <summary>No session with this boot id of the sender (a recording, or its handshake is not complete).</summary>
+    /// <summary>There is no session with the sender's incarnation: the datagram is a replay, or the handshake is incomplete.</summary>
     StaleSession,
 
-    /// <summary>The tag is wrong: another key, corruption or forgery.</summary>
+    /// <summary>Authentication failed because of a different key, corruption or forgery.</summary>
     BadTag,
 
-    /// <summary>Counter seen before, or older than the window of 4096.</summary>
+    /// <summary>The datagram's counter was seen before or is older than the replay window of 4096 datagrams.</summary>
     Replay,
 
-    /// <summary>Meant for another node, boot or link.</summary>
+    /// <summary>The datagram is addressed to another node, incarnation or link.</summary>
     WrongTarget,
 
-    /// <summary>Authenticated, but its body is malformed.</summary>
+    /// <summary>The datagram is authentic, but its body is malformed.</summary>
     Malformed,
 
-    /// <summary>A fragment that fits no reassembly, or of one that was given up.</summary>
+    /// <summary>The fragment is inconsistent with its frame, or belongs to a frame whose reassembly was abandoned.</summary>
     BadFragment,
 
-    /// <summary>A handshake message that answers no question of ours, or one too many per second.</summary>
+    /// <summary>The handshake message does not match an outstanding challenge, or exceeds the rate limit.</summary>
     UnexpectedHandshake,
 
-    /// <summary>Its configuration (of a peer of wire version 1) or what makes one ring possible differs.</summary>
+    /// <summary>The peer's ring settings differ from this node's. For a wire version 1 peer, any configuration difference counts.</summary>
     ConfigurationDiffers,
 }
 
-/// <summary>What the links ask for and report. Executed, or queued in order, before the next input is fed.</summary>
+/// <summary>The outputs of the link layer. The host executes them, or queues them in order, before it supplies the next input.</summary>
 public interface ILinkEffects
 {
-    /// <summary>Send the same datagrams to each target (by the table in force) on one link. <paramref name="datagrams"/> holds datagrams of
-    /// <paramref name="segmentBytes"/> each; only the last may be shorter. The span is valid during the call only.</summary>
+    /// <summary>Sends the same datagrams on one link to each target, given by its position in the current node table. Each datagram in <paramref name="datagrams"/> is
+    /// <paramref name="segmentBytes"/> long, except that the last may be shorter. The span is valid only during the call.</summary>
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
-    /// <summary>An authentic frame of the layer above arrived, once, from this boot of the peer.</summary>
+    /// <summary>Passes an authenticated, non-replayed frame from the given incarnation of a peer to the upper layer.</summary>
     void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame);
 
-    /// <summary>A peer changed its state (or its boot).</summary>
+    /// <summary>Reports a change of a peer's state or incarnation.</summary>
     void PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason);
 
-    /// <summary>A peer reports whom it has two-way contact with (itself included).</summary>
+    /// <summary>Reports a peer's row of the connectivity matrix: the nodes with which it has two-way contact, including itself.</summary>
     void PeerRow(NodeId peer, BootId boot, NodeSet hears);
 
-    /// <summary>One link to one peer changed its state; for logs and status.</summary>
+    /// <summary>Reports a state change of one link to one peer, for logs and status.</summary>
     void LinkChanged(NodeId peer, LinkId link, LinkState state);
 
-    /// <summary>The largest frame that travels unfragmented to all reachable peers changed.</summary>
+    /// <summary>Reports the new size of the largest frame that reaches all reachable peers without fragmentation.</summary>
     void FrameLimitChanged(int frameBytesMax);
 
-    /// <summary>A peer (or something that has the key) speaks another version or configuration; both named, at most once a minute each.</summary>
+    /// <summary>Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values. Called at most once a minute per peer.</summary>
     void Incompatible(NodeId peer, string mine, string theirs);
 }

@@ -5,13 +5,13 @@ using System.Text;
 
 namespace Membership.Links;
 
-/// <summary>Statements that can only be false through our own mistake; checked in release builds too.</summary>
+/// <summary>Assertions that can fail only because of a bug. They are also checked in release builds.</summary>
 public static class Invariant
 {
     /// <summary>Stops the node when <paramref name="condition"/> is false.</summary>
-    /// <param name="condition">What must hold.</param>
-    /// <param name="id">The id in docs/protocol/invariants.md.</param>
-    /// <param name="figures">The values that break it; only then are they written.</param>
+    /// <param name="condition">The condition that must be true.</param>
+    /// <param name="id">The invariant's id in docs/protocol/invariants.md.</param>
+    /// <param name="figures">Diagnostic values, formatted only if the condition is false.</param>
     /// <exception cref="InvariantBrokenException">The condition is false.</exception>
     public static void Holds([DoesNotReturnIf(false)] bool condition, string id, [InterpolatedStringHandlerArgument(nameof(condition))] InvariantFigures figures)
     {
@@ -19,11 +19,11 @@ public static class Invariant
     }
 }
 
-/// <summary>Text that costs nothing while the condition before it holds.</summary>
+/// <summary>An interpolated string handler that formats an invariant's diagnostic values only if the invariant is violated.</summary>
 [InterpolatedStringHandler]
 public readonly struct InvariantFigures
 {
-    private readonly StringBuilder? _text;   // null: nobody will read it
+    private readonly StringBuilder? _text;   // null if the invariant holds
 
     /// <summary>Called by the compiler.</summary>
     public InvariantFigures(int literalLength, int formattedCount, bool condition, out bool isNeeded)
@@ -42,9 +42,9 @@ public readonly struct InvariantFigures
     public override string ToString() => _text?.ToString() ?? "";
 }
 
-/// <summary>A broken invariant: the node must stop and say which one.</summary>
+/// <summary>Thrown when an invariant is violated. The node must stop and report the invariant's id.</summary>
 public sealed class InvariantBrokenException(string id, string figures) : Exception($"invariant {id} is broken: {figures}; see docs/protocol/invariants.md")
 {
-    /// <summary>The id in docs/protocol/invariants.md.</summary>
+    /// <summary>The invariant's id in docs/protocol/invariants.md.</summary>
     public string Id { get; } = id;
 }

@@ -4,11 +4,11 @@ using System.Text;
 
 namespace Membership.Links;
 
-/// <summary>The keys of the cluster and everything derived from them for this node.</summary>
-/// <remarks>One slot per key. Handshake messages are sealed under one fixed key per slot; traffic under a key per sender, boot, link and slot.</remarks>
+/// <summary>Holds the cluster keys and derives this node's ciphers from them.</summary>
+/// <remarks>Each cluster key occupies one slot. Handshakes use one fixed derived key per slot. Other traffic uses a separate derived key for each sender, incarnation, link and slot.</remarks>
 internal sealed class KeyRing : IDisposable
 {
-    /// <summary>Bytes of every key.</summary>
+    /// <summary>The size of every key in bytes.</summary>
     public const int KeyBytes = 32;
 
     private readonly byte[] _clusterName;
@@ -18,10 +18,10 @@ internal sealed class KeyRing : IDisposable
     private readonly ICipher[] _handshake;
     private readonly ClusterKey[] _keys;
 
-    /// <exception cref="ArgumentException">No key, too many, not exactly one active, a wrong length, id 0 or one id twice.</exception>
+    /// <exception cref="ArgumentException">There are no keys or too many, not exactly one key is active, a key has the wrong length, or an id is 0 or duplicated.</exception>
     public KeyRing(IReadOnlyList<ClusterKey> keys, string clusterName, ICipherSuite ciphers)
     {
-        if (keys.Count is 0 or > ClusterKey.Max) throw new ArgumentException($"1 to {ClusterKey.Max} keys, not {keys.Count}", nameof(keys));
+        if (keys.Count is 0 or > ClusterKey.Max) throw new ArgumentException($"expected 1 to {ClusterKey.Max} keys, got {keys.Count}", nameof(keys));
         if (keys.Count(key => key.Active) != 1) throw new ArgumentException("exactly one key must be active", nameof(keys));
         _clusterName = Encoding.UTF8.GetBytes(clusterName);
         _ciphers = ciphers;
@@ -32,8 +32,8 @@ internal sealed class KeyRing : IDisposable
         for (var slot = 0; slot < keys.Count; slot++)
         {
             var key = keys[slot];
-            if (key.Secret.Length != KeyBytes) throw new ArgumentException($"key {key.Id} has {key.Secret.Length} bytes, not {KeyBytes}", nameof(keys));
-            if (key.Id == 0 || _slots[key.Id] >= 0) throw new ArgumentException($"key id {key.Id} is 0 or twice", nameof(keys));
+            if (key.Secret.Length != KeyBytes) throw new ArgumentException($"key {key.Id} must be {KeyBytes} bytes long, not {key.Secret.Length}", nameof(keys));
+            if (key.Id == 0 || _slots[key.Id] >= 0) throw new ArgumentException($"key id {key.Id} is zero or a duplicate", nameof(keys));
             _slots[key.Id] = (short)slot;
             if (key.Active) Active = slot;
             _secrets[slot] = GC.AllocateArray<byte>(KeyBytes, pinned: true);
@@ -42,30 +42,30 @@ internal sealed class KeyRing : IDisposable
         }
     }
 
-    /// <summary>The slot of the one key that seals.</summary>
+    /// <summary>The slot of the active key, which is the only key used for encryption.</summary>
     public int Active { get; }
 
-    /// <summary>How many keys are open.</summary>
+    /// <summary>The number of keys accepted for decryption.</summary>
     public int Count => _secrets.Length;
 
-    /// <summary>The id that travels in clear for a slot.</summary>
+    /// <summary>Returns the id of the key in a slot. The id is sent in the plaintext header.</summary>
     public byte Id(int slot) => _keys[slot].Id;
 
-    /// <summary>The slot of a key id; false when it is not in the ring.</summary>
+    /// <summary>Finds the slot of a key id. Returns false if the key is not in the key ring.</summary>
     public bool TrySlot(byte id, out int slot)
     {
         slot = _slots[id];
         return slot >= 0;
     }
 
-    /// <summary>The cipher of all handshake messages under a slot.</summary>
+    /// <summary>Returns the handshake cipher for the key in a slot.</summary>
     public ICipher Handshake(int slot) => _handshake[slot];
 
-    /// <summary>The cipher of one sender's traffic on one link under a slot.</summary>
+    /// <summary>Derives the cipher for one sender's traffic on one link from the key in a slot.</summary>
     public ICipher Traffic(int slot, NodeId sender, BootId boot, LinkId link, SealAlgorithm algorithm) =>
         Derive(slot, boot, "membership 1", sender, link, algorithm);
 
-    /// <summary>32 bytes that only this boot knows: the source of challenges and handshake nonces.</summary>
+    /// <summary>Derives this incarnation's 32-byte secret, from which its challenges and handshake nonces are generated.</summary>
     public void DeriveChallengeSecret(NodeId self, BootId boot, Span<byte> secret) =>
         DeriveBytes(Active, boot, "membership 1 challenges", self, new LinkId(0), secret);
 
@@ -84,7 +84,7 @@ internal sealed class KeyRing : IDisposable
         return cipher;
     }
 
-    /// <summary>HKDF-SHA256 (RFC 5869): salt = boot id; info = purpose, 0, cluster name, 0, sender, link, key id.</summary>
+    /// <summary>HKDF-SHA256 (RFC 5869): salt = incarnation id; info = purpose, 0, cluster name, 0, sender, link, key id.</summary>
     private void DeriveBytes(int slot, BootId boot, string purpose, NodeId sender, LinkId link, Span<byte> output)
     {
         Span<byte> salt = stackalloc byte[16];

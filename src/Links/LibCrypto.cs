@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Membership.Links;
 
-/// <summary>The few functions of OpenSSL's libcrypto that sealing needs, bound once per process.</summary>
+/// <summary>Bindings for the AEAD functions of OpenSSL's libcrypto, resolved once per process.</summary>
 internal sealed unsafe class LibCrypto
 {
     /// <summary>EVP_CTRL_AEAD_SET_IVLEN, EVP_CTRL_AEAD_GET_TAG and EVP_CTRL_AEAD_SET_TAG of evp.h.</summary>
@@ -18,7 +18,7 @@ internal sealed unsafe class LibCrypto
     private readonly delegate* unmanaged<nint, byte*, int*, int> _final;
     private readonly delegate* unmanaged<nint, int, int, void*, int> _control;
 
-    /// <summary>Where 3.x and 1.1 are looked for.</summary>
+    /// <summary>The library names of OpenSSL 3.x and 1.1, in the order in which they are tried.</summary>
     private static readonly string[] Names = ["libcrypto.so.3", "libcrypto.so.1.1"];
 
     private LibCrypto(nint library)
@@ -33,14 +33,14 @@ internal sealed unsafe class LibCrypto
         _control = (delegate* unmanaged<nint, int, int, void*, int>)NativeLibrary.GetExport(library, "EVP_CIPHER_CTX_ctrl");
     }
 
-    /// <summary>Null where no libcrypto can be loaded.</summary>
+    /// <summary>The loaded library, or null if libcrypto cannot be loaded.</summary>
     public static LibCrypto? Instance { get; } = TryLoad();
 
-    /// <summary>A context with its key schedule set up; freed (and wiped) by <see cref="Free"/>.</summary>
+    /// <summary>Creates a cipher context and sets up its key schedule. <see cref="Free"/> wipes and frees it.</summary>
     public nint NewContext(SealAlgorithm algorithm, ReadOnlySpan<byte> key, bool seals)
     {
         var context = _newContext();
-        if (context == 0) throw new CryptographicException("libcrypto has no memory for a cipher context");
+        if (context == 0) throw new CryptographicException("libcrypto could not allocate a cipher context");
         var cipher = algorithm == SealAlgorithm.AesGcm ? _aesGcm() : _chaCha();
         fixed (byte* keyBytes = key)
         {
@@ -49,7 +49,7 @@ internal sealed unsafe class LibCrypto
                 && _init(context, 0, 0, keyBytes, null, seals ? 1 : 0) == 1) return context;
         }
         _freeContext(context);
-        throw new CryptographicException($"libcrypto refuses {algorithm}");
+        throw new CryptographicException($"libcrypto could not initialize {algorithm}");
     }
 
     public void Free(nint context) => _freeContext(context);

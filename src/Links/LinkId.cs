@@ -1,14 +1,14 @@
 namespace Membership.Links;
 
-/// <summary>One of up to eight links between every pair of nodes, named A to H in the order of the configuration.</summary>
+/// <summary>Identifies one of up to eight redundant links between each pair of nodes. Links are named A to H in configuration order.</summary>
 public readonly record struct LinkId(byte Index)
 {
-    /// <summary>How many links a node can have.</summary>
+    /// <summary>The maximum number of links per node.</summary>
     public const int Max = 8;
 
-    /// <summary>A to H.</summary>
+    /// <summary>The link's letter, A to H.</summary>
     public char Name => (char)('A' + Index);
 
-    /// <summary>The letter.</summary>
+    /// <summary>Returns the link's letter.</summary>
     public override string ToString() => Name.ToString();
 }

@@ -2,25 +2,25 @@ using System.Diagnostics;
 
 namespace Membership.Links;
 
-/// <content>Who hears whom: heartbeats, reports, and the states that follow.</content>
+/// <content>Heartbeats and connectivity reports, and the link and peer states derived from them.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>No datagram is under way for so long.</summary>
+    /// <summary>An upper bound on the time a datagram spends in transit, used to recognise reordered reports.</summary>
     private static readonly TimeSpan OvertakenMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>Share of link_down after which hellos, and heartbeats to the dead, are repeated: a healed cut is seen in half of link_down.</summary>
+    /// <summary>The retry interval for hellos and for heartbeats to dead peers, as a fraction of link_down. A healed partition is noticed within half of link_down.</summary>
     private const double RetryPaceShare = 0.4;
 
-    /// <summary>Hellos, and heartbeats to the dead, go no faster than this ...</summary>
+    /// <summary>The minimum retry interval for hellos and for heartbeats to dead peers.</summary>
     private static readonly TimeSpan RetryPaceMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>... and no slower, however patient link_down is: until a pair without a witness sees that its cable is back, both may serve.</summary>
+    /// <summary>The maximum retry interval, however large link_down is. A two-node cluster without a witness can be in split brain until it notices that its link is back.</summary>
     private static readonly TimeSpan RetryPaceMax = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>News waits no longer than this for the news before it.</summary>
+    /// <summary>The maximum delay that rate limiting adds to a heartbeat that reports a connectivity change.</summary>
     private static readonly TimeSpan NewsPaceMax = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Echoes held for longer measure nothing.</summary>
+    /// <summary>A timestamp that was held longer than this before being echoed is not used to measure round-trip time.</summary>
     private const uint EchoHeldMicrosecondsMax = 60_000_000;
 
     private TimeSpan _pace;
@@ -30,7 +30,7 @@ public sealed partial class LinkLayer
     private NodeSet _neighbours;
     private NodeSet _reachable;
 
-    /// <summary>Does what is due on one link to one peer, and arms what is next.</summary>
+    /// <summary>Runs the due timers of one link to one peer and schedules the next deadline.</summary>
     private void Serve(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
         if (peer.Session is null or { HasLeft: true })
@@ -59,7 +59,7 @@ public sealed partial class LinkLayer
             if (isCovered) link.NextBeat = link.LastSent + _pace;
             else
             {
-                // Without two-way contact the session may be one-sided: the peer may have restarted, or have lost our answer to its challenge.
+                // Without two-way contact, the peer may lack a session: it may have restarted, or our response to its challenge may have been lost.
                 if (peer.State != PeerState.Reachable || peer.OwesAnswer) SendHello(now, peer, link, effects);
                 SendReport(now, peer, link, BodyKind.Heartbeat, echo: link.TheirStamp, effects);
                 link.LastBeat = now;
@@ -80,7 +80,7 @@ public sealed partial class LinkLayer
         Arm(now + OddSilence(link));
         Heard(now, peer, link, IsAnswer(peer, kind, report), effects);
         if (kind is BodyKind.Probe or BodyKind.NamedProbe) SendReport(now, peer, link, BodyKind.ProbeReply, report.Stamp, effects);
-        if (peer.Newest is { } newest && now - newest.At < OvertakenMax && unchecked((int)(report.Stamp - newest.Stamp)) < 0) return;   // a newer one came by a faster link
+        if (peer.Newest is { } newest && now - newest.At < OvertakenMax && unchecked((int)(report.Stamp - newest.Stamp)) < 0) return;   // a newer report has already arrived on a faster link
         peer.Newest = (report.Stamp, now);
         TakeHeardLinks(now, peer, report.HeardLinks, effects);
         if (peer.Row == report.Row) return;
@@ -88,7 +88,7 @@ public sealed partial class LinkLayer
         effects.PeerRow(peer.Node, SessionOf(peer).Boot, report.Row);
     }
 
-    /// <summary>Bits over a table are taken only from a peer that is known to have the same one.</summary>
+    /// <summary>Parses a report in the session's wire version. The bitmask form is accepted only from a peer known to have the same node table.</summary>
     private bool TryReadReport(Peer peer, BodyKind kind, ReadOnlySpan<byte> rest, out Report report)
     {
         report = default;
@@ -100,7 +100,7 @@ public sealed partial class LinkLayer
         return (report.Row - _options.Nodes.All).IsEmpty;
     }
 
-    /// <summary>True when the report answers a probe that was sent since the hint.</summary>
+    /// <summary>Returns true if the report replies to a probe that was sent after the pending crash hint.</summary>
     private static bool IsAnswer(Peer peer, BodyKind kind, in Report report) =>
         kind is BodyKind.ProbeReply or BodyKind.NamedProbeReply && peer.HintAt is { } hintAt && unchecked((int)(report.Echo - Stamp(hintAt))) >= 0;
 
@@ -128,7 +128,7 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Any authentic datagram meant for us. Soon after a hint only the answer to a probe speaks for the process.</summary>
+    /// <summary>Records that an authentic datagram arrived. Shortly after a crash hint, only a probe reply proves that the peer is alive, because other datagrams may predate the crash.</summary>
     private void Heard(Instant now, Peer peer, PeerLink link, bool isAnswer, ILinkEffects effects)
     {
         link.LastHeard = now;
@@ -145,7 +145,7 @@ public sealed partial class LinkLayer
         UpdateLink(now, peer, link, PeerReason.Heard, effects);
     }
 
-    /// <summary>News for a peer leaves at once, unless other news has just left.</summary>
+    /// <summary>Schedules an immediate heartbeat on every link to report a change, delayed only if the previous heartbeat was very recent.</summary>
     private void AskForBeats(Instant now, Peer peer)
     {
         foreach (var link in peer.Links)
@@ -209,7 +209,7 @@ public sealed partial class LinkLayer
             if (each.State == PeerState.Reachable) AskForBeats(now, each);
     }
 
-    /// <summary>What the dead last reported is no evidence.</summary>
+    /// <summary>Discards a dead peer's last report of the links on which it receives from this node, because that report is stale.</summary>
     private void ForgetHeardLinks(Instant now, Peer peer, ILinkEffects effects)
     {
         foreach (var link in peer.Links)
@@ -249,10 +249,10 @@ public sealed partial class LinkLayer
         BodyKind.Heartbeat => BodyKind.NamedHeartbeat,
         BodyKind.Probe => BodyKind.NamedProbe,
         BodyKind.ProbeReply => BodyKind.NamedProbeReply,
-        _ => throw new UnreachableException($"{report} is no report"),
+        _ => throw new UnreachableException($"{report} is not a connectivity report"),
     };
 
-    /// <summary>Peers with a session, whatever their state.</summary>
+    /// <summary>Returns the peers that have a session and have not left, whether or not they are reachable.</summary>
     private NodeSet Acquainted()
     {
         var set = NodeSet.Empty;

@@ -4,25 +4,25 @@ using System.Security.Cryptography;
 
 namespace Membership.Links;
 
-/// <content>Three steps each way: nobody's boot is accepted before that boot returned our own fresh challenge.</content>
+/// <content>The three-step mutual handshake. A peer's incarnation is accepted only after it has echoed a fresh challenge from this node, so replayed datagrams cannot establish a session.</content>
 public sealed partial class LinkLayer
 {
     private const int UnheardAnswersMax = 8;
 
-    /// <summary>More than any machine sends between a snapshot and the return to it; there is room for as many leaps again.</summary>
+    /// <summary>The amount by which send counters skip ahead after a suspected VM snapshot rollback. It exceeds what a host can send between snapshot and rollback, and a 64-bit counter allows 2^32 such skips.</summary>
     private const ulong CounterLeap = 1UL << 32;
 
-    /// <summary>Hellos of one peer answered per second and link; a flood of recordings gets no more.</summary>
+    /// <summary>The maximum number of hellos answered per second for each peer and link. This limits the effect of a replay flood.</summary>
     private const int AnswersPerSecondMax = 20;
 
-    /// <summary>An unanswered challenge is replaced after this, which is several hellos.</summary>
+    /// <summary>The time after which an unanswered challenge is replaced. It spans several hello retries.</summary>
     private static readonly TimeSpan ChallengeLife = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan IncompatibleEvery = TimeSpan.FromMinutes(1);
 
     private ulong _drawn;
 
-    /// <summary>Counts the handshakes of this boot from a random start, so that no two have the same nonce.</summary>
+    /// <summary>The nonce counter for handshake messages. It starts at a random value, so that incarnations, which share the handshake key, do not reuse a nonce.</summary>
     private ulong _handshakes;
 
     private void OnHandshake(Instant now, Peer peer, PeerLink link, in WireHeader header, ReadOnlySpan<byte> body, ILinkEffects effects)
@@ -43,7 +43,7 @@ public sealed partial class LinkLayer
 
     private void OnAnswer(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (peer.Session is { } present && present.Boot == message.Boot && message.Echo == peer.Answered) return; // its copy on another link
+        if (peer.Session is { } present && present.Boot == message.Boot && message.Echo == peer.Answered) return; // a duplicate from another link
         if (peer.Challenge.IsNone || message.Echo != peer.Challenge) { Drop(DropReason.UnexpectedHandshake); return; }
         peer.Answered = peer.Challenge;
         peer.Challenge = default;
@@ -52,14 +52,14 @@ public sealed partial class LinkLayer
         if (peer.Session?.Boot == message.Boot)
         {
             LeapWhenUnheard(peer);
-            return; // known: it only wanted our answer
+            return; // the session already exists; the peer only needed our response
         }
 
         NoteHandshake(peer, message, body);
         Accept(now, peer, link, message, effects);
     }
 
-    /// <summary>A peer that answers greetings and hears nothing else knows higher counters of this boot: the machine was set back to an earlier state of its memory, and what it seals counts as a repetition.</summary>
+    /// <summary>Skips the send counters ahead if a peer keeps completing handshakes but receives no other traffic. That happens when this host was restored from a memory snapshot: the peer has already seen higher counters and drops new datagrams as replays.</summary>
     private void LeapWhenUnheard(Peer peer)
     {
         peer.UnheardAnswers = Array.Exists(peer.Links, static link => link.HeardByPeer) ? 0 : peer.UnheardAnswers + 1;
@@ -78,10 +78,10 @@ public sealed partial class LinkLayer
         }
         var known = Resumed(peer.Node, message.Boot);
         peer.Session = known ?? new Session(_keys, peer.Node, message.Boot, _options.LinkCount, message.Algorithm, peer.WireVersion);
-        peer.Session.HasLeft = false;   // it has just answered
+        peer.Session.HasLeft = false;   // it has just completed a handshake
         peer.Row = null;
         peer.HintAt = null;
-        peer.Newest = null;   // a new boot has another clock
+        peer.Newest = null;   // a new incarnation has an unrelated clock
         peer.IsToldOf = false;
         peer.State = PeerState.Unknown;
         peer.Fragments.Reset();
@@ -125,14 +125,14 @@ public sealed partial class LinkLayer
         return false;
     }
 
-    /// <summary>Highest wire version that both sides speak; 0 where there is none.</summary>
+    /// <summary>Returns the highest wire version that both nodes support, or 0 if there is none.</summary>
     private byte CommonVersion(in HandshakeBody message)
     {
         var highest = Math.Min(message.VersionMax, _options.WireVersionMax);
         return highest >= message.VersionMin && highest >= _options.WireVersionMin ? highest : (byte)0;
     }
 
-    /// <summary>What status tells of a peer.</summary>
+    /// <summary>Stores the peer's versions and configuration digest for status output.</summary>
     private void NoteHandshake(Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body)
     {
         peer.Product = HandshakeBody.Product(body);
@@ -166,7 +166,7 @@ public sealed partial class LinkLayer
         return peer.Challenge;
     }
 
-    /// <summary>128 bits nobody can guess or meet again: the seeded source alone has too few seeds, so a secret of this boot is mixed in.</summary>
+    /// <summary>Generates 128 unpredictable, non-repeating bits. The seeded generator alone has too little entropy, so its output and a counter go through an HMAC keyed with this incarnation's secret.</summary>
     private ChallengeBits Draw()
     {
         Span<byte> input = stackalloc byte[16];

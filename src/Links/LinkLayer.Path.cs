@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Membership.Links;
 
-/// <content>How large a datagram each path carries (<see cref="PathSearch"/> decides; here is its traffic).</content>
+/// <content>Sends and answers path MTU probes. <see cref="PathSearch"/> chooses their sizes and timing.</content>
 public sealed partial class LinkLayer
 {
     private static readonly TimeSpan VerifyPaceMax = TimeSpan.FromSeconds(1);

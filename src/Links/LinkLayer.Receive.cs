@@ -1,9 +1,9 @@
 namespace Membership.Links;
 
-/// <content>A datagram in: refuse, open, and hand its body to whom it concerns.</content>
+/// <content>The receive path: validates, decrypts and dispatches each datagram.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>The refusals that need no state beyond header, sender's session and tag. Nothing has changed but the replay window when it returns.</summary>
+    /// <summary>Checks a datagram's header, session, replay counter and tag, and decrypts it. The only protocol state that changes is the replay window.</summary>
     private bool TryOpen(LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, out Peer peer, out WireHeader header, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         peer = _peers.Length > 0 ? _peers[0] : null!; // not used before the sender is known
@@ -121,7 +121,7 @@ public sealed partial class LinkLayer
         SetAllSilent(now, peer, PeerReason.Left, effects);
     }
 
-    /// <summary>The session of a peer whose sealed datagram was just opened.</summary>
+    /// <summary>Returns the session of a peer that must have one, for example because its datagram was just decrypted.</summary>
     private static Session SessionOf(Peer peer)
     {
         Invariant.Holds(peer.Session is not null, "LINKS-3", $"node {peer.Node}");

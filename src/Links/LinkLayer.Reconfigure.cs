@@ -1,18 +1,17 @@
 namespace Membership.Links;
 
-/// <content>Other nodes and times while the links run.</content>
+/// <content>Changes the node list and the timeouts at run time.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>Sessions that a new configuration or another boot of the node ended, without keys. A boot that comes back goes on with its windows: else all it ever sent could be played to us again.</summary>
+    /// <summary>Sessions ended by a reconfiguration or by a new incarnation of the peer, with their keys erased. If such an incarnation returns, its replay windows are reused; otherwise all its earlier datagrams could be replayed.</summary>
     private readonly List<Session> _ended = [];
 
-    /// <summary>Ended sessions that are kept; the oldest is forgotten for a newer one.</summary>
+    /// <summary>The maximum number of ended sessions to retain. The oldest is evicted first.</summary>
     private const int EndedMax = 256;
 
-    /// <summary>Goes on with other nodes, times and digests. Who stays keeps session, windows, paths and state; keys, links and sizes stay as they are.</summary>
-    /// <remarks>What is queued leaves before, to positions of the old table; every set after that is one of the new table. New nodes are greeted at once; who is gone is reported as
-    /// dead, and so is a peer of wire version 1 when the nodes or the configuration digest change. Peers of later versions are told the new digest.</remarks>
-    /// <exception cref="ArgumentException">The times are not positive, or the nodes lack this one; nothing has changed.</exception>
+    /// <summary>Applies new nodes, timeouts and digests. Remaining peers keep their sessions, replay windows, path MTUs and states. Keys, links and size limits do not change.</summary>
+    /// <remarks>Queued datagrams are flushed first, addressed by the old node table; every later node set refers to the new table. New nodes get a hello immediately. Removed peers are reported dead, as are wire version 1 peers if the nodes or the configuration digest changed. Newer peers are sent the new digest.</remarks>
+    /// <exception cref="ArgumentException">A timeout is not positive, or the node list lacks this node. Nothing has changed.</exception>
     public void Reconfigure(Instant now, LinkOptions options, ILinkEffects effects)
     {
         var next = _options with
@@ -60,7 +59,7 @@ public sealed partial class LinkLayer
         _ended.Add(session);
     }
 
-    /// <summary>The session of a boot that had one before; null for any other.</summary>
+    /// <summary>Resumes and returns the retained session of an incarnation, or returns null if there is none.</summary>
     private Session? Resumed(NodeId node, BootId boot)
     {
         var index = _ended.FindIndex(session => session.IsOf(node, boot));
@@ -71,7 +70,7 @@ public sealed partial class LinkLayer
         return resumed;
     }
 
-    /// <summary>Moves everything that is kept by position.</summary>
+    /// <summary>Remaps all state that is indexed by node position to the new node table.</summary>
     private void AdoptNodes(NodeTable nodes, int self)
     {
         var old = _options.Nodes;
@@ -91,11 +90,11 @@ public sealed partial class LinkLayer
         _peers = [.. table.OfType<Peer>()];
         _reachable = nodes.Translate(_reachable, old);
 
-        // Until the next view says who the neighbours are, new nodes are watched like them.
+        // New nodes are monitored as ring neighbours until the next view determines the actual neighbours.
         _neighbours = nodes.Translate(_neighbours, old) | (nodes.All - nodes.Translate(old.All, old));
     }
 
-    /// <summary>Everybody hears from this node at once. With other nodes, so does this node from everybody: what a peer said of nodes that were unknown here was passed over.</summary>
+    /// <summary>Schedules an immediate heartbeat to every peer. If the node list changed, also probes every peer for a fresh report, because earlier reports were stripped of nodes unknown at the time.</summary>
     private void Greet(Instant now, bool hasNewNodes)
     {
         foreach (var peer in _peers)

@@ -2,16 +2,16 @@ using System.Numerics;
 
 namespace Membership.Links;
 
-/// <content>Frames out: which links carry them, sealed once per link, cut where a path is too small, batched.</content>
+/// <content>The send path: selects links, fragments frames that exceed the path MTU, encrypts once per link and batches the datagrams.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>What a frame can cost beyond itself: header, tag, kind and target.</summary>
+    /// <summary>The maximum overhead per frame in bytes: header, tag, kind and target.</summary>
     private const int FrameOverhead = WireHeader.Overhead + 1 + BodyTarget.Bytes;
 
-    /// <summary>What a piece can cost beyond itself.</summary>
+    /// <summary>The maximum overhead per fragment in bytes.</summary>
     private const int FragmentOverhead = FrameOverhead + FragmentHeader.Bytes;
 
-    /// <summary>A path of this size still carries the largest frame in 64 pieces.</summary>
+    /// <summary>The smallest datagram size with which the largest frame still fits in 64 fragments.</summary>
     private const int SmallestPathBytes = (FragmentedFrameBytesMax / FragmentHeader.CountMax) + FragmentOverhead;
 
     private readonly ICipher[] _sealing;
@@ -22,11 +22,11 @@ public sealed partial class LinkLayer
     private uint _turn;
     private uint _fragmentedFrames;
 
-    /// <summary>Smallest path that a frame may take now: what fits it goes to everybody whole.</summary>
+    /// <summary>The smallest path MTU among the routes in use. A datagram of this size reaches every peer without fragmentation.</summary>
     private int _routedPathMin;
 
-    /// <summary>Queues one frame for every node of <paramref name="targets"/> (self is skipped); sealed once per link. Sent at the next <see cref="Flush"/>, or before when the batch is full.</summary>
-    /// <remarks>Nodes without a way (unknown or dead) are skipped. A frame too large for the path to a node travels to it in pieces.</remarks>
+    /// <summary>Queues a frame for every other node in <paramref name="targets"/>, encrypted once per link. The frame is sent at the next <see cref="Flush"/>, or earlier if the batch fills up.</summary>
+    /// <remarks>Unknown and dead peers are skipped. The frame is fragmented for peers whose path MTU is too small.</remarks>
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void Send(Instant now, NodeSet targets, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
@@ -45,7 +45,7 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Queues one frame for one node; bound to that node's boot and link, so it is void anywhere else (tokens).</summary>
+    /// <summary>Queues a frame, such as the token, for one node. The frame is bound to that node's incarnation and link, so any other receiver drops it.</summary>
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void SendTo(Instant now, NodeId target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
@@ -69,7 +69,7 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Transmits what is queued. Called by the node at the end of each input and between the parts of a token visit.</summary>
+    /// <summary>Transmits all queued datagrams. The node calls this after each input and between the phases of a token visit.</summary>
     public void Flush(ILinkEffects effects)
     {
         foreach (var link in _linkOrder) FlushLink(link, effects);
@@ -91,10 +91,10 @@ public sealed partial class LinkLayer
 
     private static void CheckFrame(int bytes)
     {
-        if (bytes > FragmentedFrameBytesMax) throw new ArgumentException($"a frame has at most {FragmentedFrameBytesMax} bytes, not {bytes}", nameof(bytes));
+        if (bytes > FragmentedFrameBytesMax) throw new ArgumentException($"a frame must be at most {FragmentedFrameBytesMax} bytes long, not {bytes}", nameof(bytes));
     }
 
-    /// <summary>Adds each target's bit to the link or links that carry this frame to it.</summary>
+    /// <summary>Adds each target to the target set of every link that the link policy selects for it.</summary>
     private void SplitByLink(NodeSet targets, Span<ulong> perLink)
     {
         _turn++;
@@ -118,7 +118,7 @@ public sealed partial class LinkLayer
         return BitOperations.TrailingZeroCount(routes);
     }
 
-    /// <summary>Those of a set whose path on this link does not carry a datagram of this size.</summary>
+    /// <summary>Returns the nodes in the set whose path MTU on this link is smaller than the datagram.</summary>
     private NodeSet Narrower(NodeSet set, LinkId link, int datagramBytes)
     {
         var narrow = NodeSet.Empty;
@@ -142,7 +142,7 @@ public sealed partial class LinkLayer
             if (_table[position] is { } peer) path = Math.Min(path, peer.Links[link.Index].Path.Bytes);
         var pieceBytes = Math.Min(path - FragmentOverhead, frame.Length);
         var count = (frame.Length + pieceBytes - 1) / pieceBytes;
-        Invariant.Holds(count <= FragmentHeader.CountMax, "LINKS-4", $"{frame.Length} bytes in {count} pieces");
+        Invariant.Holds(count <= FragmentHeader.CountMax, "LINKS-4", $"{frame.Length} bytes in {count} fragments");
         var number = ++_fragmentedFrames;
         for (var index = 0; index < count; index++)
         {
@@ -161,7 +161,7 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Room in the link's batch for a body of <paramref name="bytes"/> behind its kind; <see cref="EndSealed"/> follows once it is filled.</summary>
+    /// <summary>Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call <see cref="EndSealed"/>.</summary>
     private Span<byte> BeginSealed(Instant now, LinkId link, NodeSet set, BodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
     {
         datagram = Room(link, set, WireHeader.Overhead + 1 + bytes, effects);
@@ -204,7 +204,7 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Chooses the links to every peer anew; called whenever a link or a path changed.</summary>
+    /// <summary>Recomputes the routes to every peer. Called whenever a link state or a path MTU changes.</summary>
     private void Reroute(ILinkEffects effects)
     {
         var routed = _options.DatagramBytesMax;
@@ -233,7 +233,7 @@ public sealed partial class LinkLayer
         effects.FrameLimitChanged(frameBytes);
     }
 
-    /// <summary>Links that are up; where none is, those with at least one direction; none to unknown and dead peers.</summary>
+    /// <summary>Returns the bitmask of links to use for a peer: those that are up, or else the one-way links. Unknown and dead peers have none.</summary>
     private static byte RoutesTo(Peer peer)
     {
         if (peer.State is PeerState.Unknown or PeerState.Dead) return 0;

@@ -1,40 +1,40 @@
 namespace Membership.Links;
 
-/// <content>Silence, hints and suspicion: probes, and the verdicts they lead to.</content>
+/// <content>Failure detection. Silence, crash hints and suspicion messages trigger probes; unanswered probes mark a link down or a peer dead.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>Probes of one burst.</summary>
+    /// <summary>The number of probes in one burst.</summary>
     private const int BurstProbes = 5;
 
-    /// <summary>Unanswered probes without which silence is no verdict.</summary>
+    /// <summary>The minimum number of unanswered probes before a silent link is marked down.</summary>
     private const int ProbesForVerdict = 3;
 
-    /// <summary>Unanswered probes after which the others are told.</summary>
+    /// <summary>The number of unanswered probes after which the other peers are sent a suspicion message.</summary>
     private const int ProbesBeforeTelling = 2;
 
     private static readonly TimeSpan BurstPace = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>After a hint, no answer for this long means the process is gone (longer where a round trip takes longer).</summary>
+    /// <summary>After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long round-trip time.</summary>
     private static readonly TimeSpan HintVerdict = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>What arrives this soon after a hint may have been under way when the process died; only a probe's answer counts then.</summary>
+    /// <summary>Datagrams that arrive this soon after a crash hint may have been sent before the crash. During this period only a probe reply clears the hint.</summary>
     private static readonly TimeSpan InFlight = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Silence before this instant is no evidence: this node slept.</summary>
+    /// <summary>The end of this node's last stall. Silence before this instant does not count against a peer.</summary>
     private Instant _evidenceFrom;
 
-    /// <summary>When the others were last told of a suspicion from above.</summary>
+    /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
     private Instant? _toldAll;
 
-    /// <summary>How long a peer may be silent on a link before that is odd: one report may be lost without a stir at the far pace.</summary>
+    /// <summary>Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.</summary>
     private TimeSpan OddSilence(PeerLink link) => link.PeerIsNear ? _pace * 3 / 2 : _options.FarHeartbeat * 2;
 
     private static Instant Later(Instant one, Instant other) => one > other ? one : other;
 
-    /// <summary>Since when silence on a link counts as evidence.</summary>
+    /// <summary>Returns the instant from which a link's silence counts: the last receive or the end of the last local stall, whichever is later.</summary>
     private Instant HeardOrVoid(PeerLink link) => Later(link.LastHeard ?? _evidenceFrom, _evidenceFrom);
 
-    /// <summary>Silence: odd at first (probe), then told to the others, then a verdict.</summary>
+    /// <summary>Escalates silence on a link: first probes the peer, then notifies the other peers, and finally marks the link down.</summary>
     private void WatchSilence(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
         if (!link.Hears) return;
@@ -61,7 +61,7 @@ public sealed partial class LinkLayer
         return true;
     }
 
-    /// <summary>Starts a series of probes, or a fresh burst within the present one.</summary>
+    /// <summary>Starts a series of probes, or a new burst within the current series.</summary>
     private void BeginProbes(Instant now, Peer peer, PeerLink link, Instant silentSince, bool isBurst)
     {
         if (peer.Session is null or { HasLeft: true }) return;
@@ -94,7 +94,7 @@ public sealed partial class LinkLayer
         {
             if (link.BurstLeft == 0 && !link.Hears)
             {
-                EndProbes(link); // a link that was down anyway took part in the burst, no more
+                EndProbes(link); // a link that is already down is probed only during the burst
                 return;
             }
             SendReport(now, peer, link, BodyKind.Probe, echo: link.TheirStamp, effects);
@@ -121,7 +121,7 @@ public sealed partial class LinkLayer
         SetAllSilent(now, peer, PeerReason.ProcessGone, effects);
     }
 
-    /// <summary>Tells the reachable peers that one is suspected, so that all of them probe it at the same time.</summary>
+    /// <summary>Notifies the reachable peers of a suspected node, so that they all probe it at the same time.</summary>
     private void Tell(Instant now, Peer suspect, ILinkEffects effects)
     {
         if (suspect.IsToldOf || now < suspect.ToldAt + HintVerdict) return;
@@ -136,7 +136,7 @@ public sealed partial class LinkLayer
         }
         SendSuspicion(now, suspect.Set, _reachable.Without(_self) - suspect.Set, silence, effects);
 
-        // It may be this node that is cut off: then nobody hears what it tells, and the quiet ones must be asked from here.
+        // This node may be the isolated one. Then no peer receives the suspicion, so it must also probe the silent peers itself.
         if (silence != TimeSpan.MaxValue) ProbeQuietPeers(now, Later(now + -silence, _evidenceFrom));
     }
 
@@ -198,6 +198,6 @@ public sealed partial class LinkLayer
                 if (link.Hears && now - HeardOrVoid(link) > _pace) BeginProbes(now, peer, link, SilenceBase(link, silentSince), isBurst: false);
     }
 
-    /// <summary>A peer at the near pace is silent since it was heard; one at the far pace since somebody noticed.</summary>
+    /// <summary>Returns the instant from which the link_down timeout runs: the last receive for a ring neighbour, and no earlier than the first suspicion for any other peer.</summary>
     private Instant SilenceBase(PeerLink link, Instant noticed) => link.PeerIsNear ? HeardOrVoid(link) : Later(HeardOrVoid(link), noticed);
 }

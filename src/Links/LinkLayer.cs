@@ -2,14 +2,14 @@ using System.Security.Cryptography;
 
 namespace Membership.Links;
 
-/// <summary>All links of one node to all its peers: seals, opens, checks replay, watches who hears whom.</summary>
-/// <remarks>Single-threaded, deterministic. The boot id and the seed of <c>random</c> are inputs from the host. Formats: docs/protocol/wire.md.</remarks>
+/// <summary>Manages all links from this node to its peers: encryption, replay protection, routing and failure detection.</summary>
+/// <remarks>Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. Wire formats are in docs/protocol/wire.md.</remarks>
 public sealed partial class LinkLayer : IDisposable
 {
-    /// <summary>Bytes a frame may have however small the path: it then travels in up to 64 fragments.</summary>
+    /// <summary>The maximum frame size in bytes on any path. A frame that exceeds the path MTU is sent in up to 64 fragments.</summary>
     public const int FragmentedFrameBytesMax = 64 * 1024;
 
-    /// <summary>What one peer's end makes due for the others is served in the same tick; anything left waits for the next.</summary>
+    /// <summary>The maximum number of timer passes per tick. One peer's failure can make work due for other peers; work left after the last pass waits for the next tick.</summary>
     private const int TickPassesMax = 4;
 
     private LinkOptions _options;
@@ -27,7 +27,7 @@ public sealed partial class LinkLayer : IDisposable
     private Instant _nextDue = Instant.Never;
     private bool _hasLeft;
 
-    /// <exception cref="ArgumentException">The options contradict themselves.</exception>
+    /// <exception cref="ArgumentException">The options are invalid or inconsistent.</exception>
     public LinkLayer(LinkOptions options, BootId boot, ICipherSuite ciphers, Random random)
     {
         CheckOptions(options);
@@ -60,22 +60,22 @@ public sealed partial class LinkLayer : IDisposable
         _routedPathMin = options.DatagramBytesMin;
     }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
     public Instant NextDeadline => _hasLeft ? Instant.Never : _nextDue;
 
-    /// <summary>Largest frame that travels in one datagram to every reachable peer, in bytes.</summary>
+    /// <summary>The size in bytes of the largest frame that reaches every reachable peer in a single datagram.</summary>
     public int FrameBytesMax { get; private set; }
 
-    /// <summary>Peers with two-way contact, this node included.</summary>
+    /// <summary>The nodes with which this node has two-way contact, including itself.</summary>
     public NodeSet Reachable => _reachable;
 
-    /// <summary>Some peer with a session speaks wire version 1 only.</summary>
+    /// <summary>True if any peer with a session supports only wire version 1.</summary>
     public bool HasOlderPeers => Array.Exists(_peers, static peer => peer.Session is { NamesNodes: false });
 
-    /// <summary>The boot of this node.</summary>
+    /// <summary>This node's incarnation id.</summary>
     public BootId Boot => _boot;
 
-    /// <summary>Begins to talk to all peers.</summary>
+    /// <summary>Starts the handshake with all peers.</summary>
     public void Start(Instant now, ILinkEffects effects)
     {
         foreach (var peer in _peers)
@@ -84,15 +84,15 @@ public sealed partial class LinkLayer : IDisposable
         OnTick(now, effects);
     }
 
-    /// <summary>One datagram as it came from the socket. <paramref name="source"/> is the configured owner of the source address on that
-    /// link, or null when the address is not configured.</summary>
+    /// <summary>Handles a datagram from the socket. <paramref name="source"/> is the node configured with the datagram's source address on that
+    /// link, or null if there is none.</summary>
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, ILinkEffects effects)
     {
         if (_hasLeft) return;
         if (!TryOpen(link, source, datagram, out var peer, out var header, out var body, out var reason))
         {
             Drop(reason);
-            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.SealedOtherwiseAt = now;   // it came from that node's address
+            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.SealedOtherwiseAt = now;   // the source address has been checked against this peer
             return;
         }
 
@@ -101,7 +101,7 @@ public sealed partial class LinkLayer : IDisposable
         FlushControl(effects);
     }
 
-    /// <summary>Does what is due; an early or repeated call does nothing.</summary>
+    /// <summary>Runs the timers that are due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, ILinkEffects effects)
     {
         if (now < _nextDue || _hasLeft) return;
@@ -109,11 +109,11 @@ public sealed partial class LinkLayer : IDisposable
         FlushControl(effects);
     }
 
-    /// <summary>Both hear each other on this link.</summary>
+    /// <summary>Returns true if the link to the peer works in both directions.</summary>
     public bool IsUp(NodeId peer, LinkId link) =>
         _options.Nodes.TryPosition(peer, out var position) && _table[position] is { } known && known.Links[link.Index].State == LinkState.Up;
 
-    /// <summary>Unauthenticated evidence about a peer: starts a burst of probes.</summary>
+    /// <summary>Handles an unauthenticated sign that a peer has crashed by starting a burst of probes.</summary>
     public void OnHint(Instant now, NodeId peer, LinkHint hint, ILinkEffects effects)
     {
         if (_hasLeft || !_options.Nodes.TryPosition(peer, out var position) || _table[position] is not { } hinted) return;
@@ -125,7 +125,7 @@ public sealed partial class LinkLayer : IDisposable
         FlushControl(effects);
     }
 
-    /// <summary>The layer above suspects somebody (token lost): probe every reachable peer not heard within one pace.</summary>
+    /// <summary>Handles a suspected failure in the upper layer, such as token loss, by probing every peer that has been silent for one heartbeat interval.</summary>
     public void OnSuspicion(Instant now, ILinkEffects effects)
     {
         if (_hasLeft) return;
@@ -136,7 +136,7 @@ public sealed partial class LinkLayer : IDisposable
         FlushControl(effects);
     }
 
-    /// <summary>This node slept: evidence gathered before <paramref name="now"/> is void; every peer gets a fresh link_down to be heard in.</summary>
+    /// <summary>Handles a stall of this node. Silence before <paramref name="now"/> is disregarded, so every peer gets a full link_down to respond.</summary>
     public void OnStall(Instant now)
     {
         _evidenceFrom = now;
@@ -153,7 +153,7 @@ public sealed partial class LinkLayer : IDisposable
         Arm(now);
     }
 
-    /// <summary>Sets the ring neighbours, who get heartbeats every link_down/4 (the others every 2 s).</summary>
+    /// <summary>Sets the ring neighbours. They get a heartbeat every link_down/4; other peers get one every 2 s.</summary>
     public void SetNeighbours(Instant now, NodeSet neighbours, ILinkEffects effects)
     {
         var changed = (neighbours - _neighbours) | (_neighbours - neighbours);
@@ -166,7 +166,7 @@ public sealed partial class LinkLayer : IDisposable
         }
     }
 
-    /// <summary>Says to every peer that this boot ends (twice, against loss), then falls silent for good.</summary>
+    /// <summary>Notifies every peer that this incarnation is shutting down, twice in case of packet loss, and then stops sending permanently.</summary>
     public void Leave(Instant now, ILinkEffects effects)
     {
         if (_hasLeft) return;
@@ -177,8 +177,8 @@ public sealed partial class LinkLayer : IDisposable
         _hasLeft = true;
     }
 
-    /// <summary>Opens and seals with other keys from now on; sessions, counters and replay windows stay.</summary>
-    /// <exception cref="ArgumentException">See <see cref="LinkOptions.Keys"/>; nothing has changed.</exception>
+    /// <summary>Replaces the cluster keys. Sessions, counters and replay windows are kept.</summary>
+    /// <exception cref="ArgumentException">The keys are invalid (see <see cref="LinkOptions.Keys"/>). Nothing has changed.</exception>
     public void ReplaceKeys(IReadOnlyList<ClusterKey> keys, ILinkEffects effects)
     {
         var ring = new KeyRing(keys, _options.ClusterName, _ciphers);
@@ -193,10 +193,10 @@ public sealed partial class LinkLayer : IDisposable
         }
     }
 
-    /// <summary>How many datagrams were dropped for a reason.</summary>
+    /// <summary>Returns the number of datagrams dropped for the given reason.</summary>
     public long Dropped(DropReason reason) => _drops[(int)reason];
 
-    /// <summary>What is known of every link to every peer, for status.</summary>
+    /// <summary>Returns the status of every peer and its links.</summary>
     public IReadOnlyList<PeerStatus> Describe(Instant now) =>
         [.. _peers.Select(peer => new PeerStatus(
             peer.Node, peer.Session?.Boot ?? default, peer.Product, peer.State, peer.Row ?? NodeSet.Empty,
@@ -216,13 +216,13 @@ public sealed partial class LinkLayer : IDisposable
 
     private static void CheckOptions(LinkOptions options)
     {
-        if (options.LinkCount is < 1 or > LinkId.Max) throw new ArgumentException($"1 to {LinkId.Max} links, not {options.LinkCount}", nameof(options));
+        if (options.LinkCount is < 1 or > LinkId.Max) throw new ArgumentException($"expected 1 to {LinkId.Max} links, got {options.LinkCount}", nameof(options));
         if (options.DatagramBytesMin < SmallestPathBytes || options.DatagramBytesMin > options.DatagramBytesMax || options.DatagramBytesMax > DatagramBatch.BytesMax)
         {
             throw new ArgumentException(
-                $"datagrams of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; {SmallestPathBytes} to {DatagramBatch.BytesMax} are possible", nameof(options));
+                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SmallestPathBytes} to {DatagramBatch.BytesMax}", nameof(options));
         }
-        if (options.LinkDown <= TimeSpan.Zero || options.FarHeartbeat <= TimeSpan.Zero) throw new ArgumentException("times must be positive", nameof(options));
+        if (options.LinkDown <= TimeSpan.Zero || options.FarHeartbeat <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
     }
 
     private void ServeAll(Instant now, ILinkEffects effects)
@@ -238,7 +238,7 @@ public sealed partial class LinkLayer : IDisposable
     private void SetPaces()
     {
         _pace = _options.LinkDown / 4;
-        _verifyPace = _options.LinkDown * 2 < VerifyPaceMax ? _options.LinkDown * 2 : VerifyPaceMax;   // before the ring gives up who does not get its frames
+        _verifyPace = _options.LinkDown * 2 < VerifyPaceMax ? _options.LinkDown * 2 : VerifyPaceMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
         _newsPace = TimeSpan.FromTicks(Math.Min((_pace / 4).Ticks, NewsPaceMax.Ticks));
         _retryPace = TimeSpan.FromTicks(Math.Clamp((_options.LinkDown * RetryPaceShare).Ticks, RetryPaceMin.Ticks, RetryPaceMax.Ticks));
     }
@@ -260,24 +260,24 @@ public sealed partial class LinkLayer : IDisposable
             .Select(link => new LinkId((byte)link))];
 }
 
-/// <summary>One peer for status.</summary>
-/// <param name="Node">The peer.</param>
-/// <param name="Boot">Its accepted boot; none until one proved itself.</param>
-/// <param name="ProductVersion">What its last handshake said, at most 32 printable characters; empty until one came that answered our challenge or was refused as incompatible.</param>
-/// <param name="State">How it is reached.</param>
-/// <param name="Hears">With whom it has two-way contact, by its own word.</param>
-/// <param name="Links">Each link to it.</param>
+/// <summary>The status of one peer.</summary>
+/// <param name="Node">The peer's node id.</param>
+/// <param name="Boot">The peer's accepted incarnation, or the default value before the first handshake.</param>
+/// <param name="ProductVersion">The product version from the peer's last handshake, at most 32 printable characters. Empty until a handshake has completed or been rejected as incompatible.</param>
+/// <param name="State">The peer's reachability.</param>
+/// <param name="Hears">The nodes with which the peer reports two-way contact.</param>
+/// <param name="Links">The status of each link to the peer.</param>
 public sealed record PeerStatus(NodeId Node, BootId Boot, string ProductVersion, PeerState State, NodeSet Hears, IReadOnlyList<LinkStatus> Links)
 {
-    /// <summary>Highest wire version that both sides speak; 0 until known, and where there is none.</summary>
+    /// <summary>The highest wire version that both nodes support, or 0 if it is unknown or there is none.</summary>
     public byte WireVersion { get; init; }
 
-    /// <summary>Configuration digest of its last handshake; 0 until known.</summary>
+    /// <summary>The configuration digest from the peer's last handshake, or 0 if it is unknown.</summary>
     public ulong ConfigurationDigest { get; init; }
 
-    /// <summary>So long ago a datagram came from its address that no key of this node opens; null: none has.</summary>
+    /// <summary>The time since a datagram from the peer's address last failed to decrypt with this node's keys, or null if none has failed.</summary>
     public TimeSpan? SealedOtherwise { get; init; }
 }
 
-/// <summary>One link to one peer for status. <c>Rtt</c> is smoothed and null until measured, <c>RoundTrips</c> holds every measurement; <c>Loss</c> is 0 to 1 over the last minute; null until known.</summary>
+/// <summary>The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples. <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.</summary>
 public sealed record LinkStatus(LinkId Link, LinkState State, bool Hears, bool HeardByPeer, TimeSpan? Rtt, double? Loss, int DatagramBytes, TimeSpan? LastHeard, DurationCounts RoundTrips);

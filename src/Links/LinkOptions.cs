@@ -3,74 +3,74 @@ namespace Membership.Links;
 /// <summary>How datagrams are spread over a peer's links.</summary>
 public enum LinkPolicy
 {
-    /// <summary>All on the best link that is up (by priority, then by letter).</summary>
+    /// <summary>All traffic uses the best link that is up, chosen by priority and then by letter.</summary>
     Passive,
 
-    /// <summary>Each datagram on every link that is up; the receiver drops the copies.</summary>
+    /// <summary>Each datagram is sent on every link that is up. The receiver drops the duplicates.</summary>
     Active,
 
-    /// <summary>In turn over the links that are up.</summary>
+    /// <summary>Datagrams rotate over the links that are up.</summary>
     RoundRobin,
 }
 
 /// <summary>One key of the cluster's key ring.</summary>
-/// <param name="Id">1 to 255, in clear in each datagram.</param>
-/// <param name="Active">True for the one key that seals; the others only open.</param>
-/// <param name="Secret">32 random bytes.</param>
+/// <param name="Id">The key id, 1 to 255, sent in the plaintext header of each datagram.</param>
+/// <param name="Active">True for the one key used for encryption. The other keys are used only for decryption.</param>
+/// <param name="Secret">The key material: 32 random bytes.</param>
 public sealed record ClusterKey(byte Id, bool Active, byte[] Secret)
 {
-    /// <summary>More keys than this cannot be open at once.</summary>
+    /// <summary>The maximum number of keys in the key ring.</summary>
     public const int Max = 8;
 }
 
-/// <summary>Immutable settings of the links of one node; built from the configuration file, identical on all nodes but for Self.</summary>
+/// <summary>The immutable link settings of one node, built from the configuration file. They are identical on all nodes except for Self.</summary>
 public sealed record LinkOptions
 {
-    /// <summary>Name of the cluster; part of every key.</summary>
+    /// <summary>The cluster name, which is an input to every key derivation.</summary>
     public required string ClusterName { get; init; }
 
     /// <summary>All configured nodes.</summary>
     public required NodeTable Nodes { get; init; }
 
-    /// <summary>This node.</summary>
+    /// <summary>This node's id.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>Links configured per node (1 to 8).</summary>
+    /// <summary>The number of links configured per node (1 to 8).</summary>
     public int LinkCount { get; init; } = 1;
 
-    /// <summary>How links share the traffic.</summary>
+    /// <summary>The policy that distributes traffic over the links.</summary>
     public LinkPolicy Policy { get; init; } = LinkPolicy.Passive;
 
-    /// <summary>Priority of each link; the highest that is up carries passive traffic. Missing entries are 1.</summary>
+    /// <summary>The priority of each link; missing entries default to 1. The passive policy uses the highest-priority link that is up.</summary>
     public IReadOnlyList<int> Priorities { get; init; } = [];
 
-    /// <summary>A silent link is down after this time (150 ms fast, 600 ms lan, 3 s wan). Heartbeats go every quarter of it.</summary>
+    /// <summary>The time after which a silent link is marked down (profile fast: 150 ms, lan: 600 ms, wan: 3 s). The heartbeat interval is a quarter of it.</summary>
     public TimeSpan LinkDown { get; init; } = TimeSpan.FromMilliseconds(600);
 
-    /// <summary>Pace of heartbeats to nodes that are not ring neighbours.</summary>
+    /// <summary>The heartbeat interval for peers that are not ring neighbours.</summary>
     public TimeSpan FarHeartbeat { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The keys; exactly one is active.</summary>
+    /// <summary>The cluster keys. Exactly one must be active.</summary>
     public required IReadOnlyList<ClusterKey> Keys { get; init; }
 
-    /// <summary>Largest UDP payload ever tried by path MTU probing (8952 fits jumbo frames).</summary>
+    /// <summary>The largest UDP payload that path MTU discovery tries. The default, 8952 bytes, fits in a jumbo frame.</summary>
     public int DatagramBytesMax { get; init; } = 8952;
 
-    /// <summary>UDP payload used before probing has found more (1280-byte IPv6 minimum less 48 bytes of headers).</summary>
+    /// <summary>The UDP payload size used until path MTU discovery finds a larger one. The default is the IPv6 minimum MTU of 1280 bytes minus 48 bytes of headers.</summary>
     public int DatagramBytesMin { get; init; } = 1232;
 
-    /// <summary>Digest of all that the files of a cluster share. Peers of wire version 1 must have the same; of others it is known, for status.</summary>
+    /// <summary>The digest of all cluster-wide configuration. Wire version 1 peers must have the same digest; for newer peers it is only shown in status.</summary>
     public ulong ConfigurationDigest { get; init; }
 
-    /// <summary>Digest of what two nodes must share to understand each other at all (cluster, links, ring). Peers of wire version 2 need no more; who counts they agree on in the ring.</summary>
+    /// <summary>The digest of the cluster, link and ring settings that two nodes must share to communicate. Wire version 2 peers need to match only this digest, because they agree on the voter set through the ring.</summary>
     public ulong RingDigest { get; init; }
 
-    /// <summary>Version of the product, named to peers that speak another wire version. At most 23 printable ASCII characters; more are cut.</summary>
+    /// <summary>The product version, sent in the handshake so that an incompatible peer can report it. It must be printable ASCII and is truncated to 23 characters.</summary>
     public string ProductVersion { get; init; } = "0.1.0";
 
-    /// <summary>Lowest wire version this build speaks.</summary>
+    /// <summary>The lowest wire version that this build supports.</summary>
     internal byte WireVersionMin { get; init; } = WireHeader.CurrentVersion;
 
-    /// <summary>Highest wire version this build speaks.</summary>
+    /// <summary>The highest wire version that this build supports.</summary>
     internal byte WireVersionMax { get; init; } = WireHeader.NamesNodes;
 }

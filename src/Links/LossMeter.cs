@@ -1,12 +1,12 @@
 namespace Membership.Links;
 
-/// <summary>Share of a peer's reports that got lost on one link over about the last minute, from gaps in their sequence.</summary>
+/// <summary>Estimates packet loss on one link over about the last minute from gaps in the sequence numbers of the peer's reports.</summary>
 internal sealed class LossMeter
 {
     private const int Slots = 6;
     private static readonly TimeSpan Slot = TimeSpan.FromSeconds(10);
 
-    /// <summary>A jump beyond this is a restart of the count, not loss.</summary>
+    /// <summary>A larger jump in the sequence number is treated as a counter restart rather than as loss.</summary>
     private const uint GapMax = 1000;
 
     private readonly int[] _received = new int[Slots];
@@ -16,7 +16,7 @@ internal sealed class LossMeter
     private uint _highest;
     private bool _any;
 
-    /// <summary>0 to 1; null until two reports came.</summary>
+    /// <summary>The loss rate from 0 to 1, or null until two reports have arrived.</summary>
     public double? Value
     {
         get
@@ -31,7 +31,7 @@ internal sealed class LossMeter
         }
     }
 
-    /// <summary>A report with this number arrived.</summary>
+    /// <summary>Records the arrival of the report with this sequence number.</summary>
     public void Record(Instant now, uint sequence)
     {
         Turn(now);

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Membership.Links;
 
-/// <summary>One daemon of the cluster, as numbered in the configuration (1 to 65535). Zero is never a node.</summary>
+/// <summary>The configured id of a node, 1 to 65535. Zero is never a valid id.</summary>
 public readonly record struct NodeId(ushort Value) : IComparable<NodeId>
 {
-    /// <summary>Orders nodes by number: the order of the ring.</summary>
+    /// <summary>Compares node ids numerically, which is also the order of nodes in the ring.</summary>
     public int CompareTo(NodeId other) => Value.CompareTo(other.Value);
 
     public static bool operator <(NodeId left, NodeId right) => left.Value < right.Value;
@@ -16,6 +16,6 @@ public readonly record struct NodeId(ushort Value) : IComparable<NodeId>
 
     public static bool operator >=(NodeId left, NodeId right) => left.Value >= right.Value;
 
-    /// <summary>The number in decimal.</summary>
+    /// <summary>Formats the node id in decimal.</summary>
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }

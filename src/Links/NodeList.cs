@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 
 namespace Membership.Links;
 
-/// <summary>A set of nodes as it travels between nodes whose tables may differ: count u8, then that many ids, ascending.</summary>
+/// <summary>Encodes a node set for peers whose node tables may differ: a u8 count followed by the node ids in ascending order.</summary>
 internal static class NodeList
 {
-    /// <summary>Bytes of a list of all nodes that a cluster can have.</summary>
+    /// <summary>The encoded size of a list with the maximum number of nodes.</summary>
     public const int BytesMax = 1 + (NodeTable.Max * sizeof(ushort));
 
     public static int Bytes(NodeSet set) => 1 + (set.Count * sizeof(ushort));
@@ -21,7 +21,7 @@ internal static class NodeList
         }
     }
 
-    /// <summary>False for anything but one whole list. Nodes that <paramref name="nodes"/> lacks are passed over: the sender may know more of them.</summary>
+    /// <summary>Reads a list and returns false unless the input is exactly one valid list. Ids missing from <paramref name="nodes"/> are skipped, because the sender may know more nodes.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, NodeTable nodes, out NodeSet set)
     {
         set = NodeSet.Empty;

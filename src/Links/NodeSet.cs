@@ -3,22 +3,22 @@ using System.Text;
 
 namespace Membership.Links;
 
-/// <summary>A set of nodes as bits over the positions of a <see cref="NodeTable"/> (ascending node id).</summary>
+/// <summary>A set of nodes, stored as a bitmask of their positions in a <see cref="NodeTable"/>.</summary>
 public readonly record struct NodeSet(ulong Bits)
 {
-    /// <summary>The set without members.</summary>
+    /// <summary>The empty set.</summary>
     public static readonly NodeSet Empty;
 
-    /// <summary>How many members.</summary>
+    /// <summary>The number of nodes in the set.</summary>
     public int Count => BitOperations.PopCount(Bits);
 
-    /// <summary>True when there is no member.</summary>
+    /// <summary>True if the set contains no nodes.</summary>
     public bool IsEmpty => Bits == 0;
 
-    /// <summary>Lowest position in the set; 64 when it is empty.</summary>
+    /// <summary>The lowest position in the set, or 64 if the set is empty.</summary>
     public int First => BitOperations.TrailingZeroCount(Bits);
 
-    /// <summary>The set of one position.</summary>
+    /// <summary>Creates a set that contains only the given position.</summary>
     public static NodeSet Of(int position) => new(1UL << position);
 
     public bool Contains(int position) => (Bits >> position & 1) != 0;
@@ -36,7 +36,7 @@ public readonly record struct NodeSet(ulong Bits)
     /// <summary>Members of <paramref name="left"/> that are not in <paramref name="right"/>.</summary>
     public static NodeSet operator -(NodeSet left, NodeSet right) => new(left.Bits & ~right.Bits);
 
-    /// <summary>The next member at or after <paramref name="position"/>, or -1 where there is none; for allocation-free loops.</summary>
+    /// <summary>Returns the first member at or after <paramref name="position"/>, or -1 if there is none. Intended for allocation-free loops.</summary>
     public int NextFrom(int position)
     {
         if (position >= 64) return -1;
@@ -44,10 +44,10 @@ public readonly record struct NodeSet(ulong Bits)
         return rest == 0 ? -1 : BitOperations.TrailingZeroCount(rest);
     }
 
-    /// <summary>Positions, ascending.</summary>
+    /// <summary>Enumerates the positions in ascending order.</summary>
     public Enumerator GetEnumerator() => new(Bits);
 
-    /// <summary>Positions in braces.</summary>
+    /// <summary>Formats the positions, for example {0,2}.</summary>
     public override string ToString()
     {
         var text = new StringBuilder("{");
@@ -55,15 +55,15 @@ public readonly record struct NodeSet(ulong Bits)
         return text.Append('}').ToString();
     }
 
-    /// <summary>Walks the positions upwards.</summary>
+    /// <summary>Enumerates the positions of a set in ascending order.</summary>
     public struct Enumerator(ulong bits)
     {
         private ulong _rest = bits;
 
-        /// <summary>The position reached.</summary>
+        /// <summary>The current position.</summary>
         public int Current { get; private set; }
 
-        /// <summary>Goes to the next position.</summary>
+        /// <summary>Advances to the next position.</summary>
         public bool MoveNext()
         {
             if (_rest == 0) return false;

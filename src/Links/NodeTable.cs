@@ -1,31 +1,31 @@
 namespace Membership.Links;
 
-/// <summary>The configured nodes in ascending order; gives each the position that <see cref="NodeSet"/> uses.</summary>
-/// <remarks>Nodes of one cluster may have different tables while it grows or shrinks: a set is translated wherever it passes from one to the other.</remarks>
+/// <summary>The configured nodes, sorted by id. A node's index in this table is its position in a <see cref="NodeSet"/>.</summary>
+/// <remarks>Nodes can have different tables while the cluster grows or shrinks, so a set must be translated when it moves between tables.</remarks>
 public sealed class NodeTable
 {
-    /// <summary>More nodes than this cannot be configured.</summary>
+    /// <summary>The maximum number of configured nodes.</summary>
     public const int Max = 64;
 
     private readonly NodeId[] _nodes;
     private readonly short[] _positions = new short[ushort.MaxValue + 1];
 
-    /// <summary>Sorts <paramref name="nodes"/>.</summary>
-    /// <exception cref="ArgumentException">None, more than 64, node 0, or one node twice.</exception>
+    /// <summary>Creates a table from <paramref name="nodes"/>, which may be in any order.</summary>
+    /// <exception cref="ArgumentException">There are no nodes or more than 64, or an id is 0 or duplicated.</exception>
     public NodeTable(IEnumerable<NodeId> nodes)
     {
         _nodes = [.. nodes.Order()];
-        if (_nodes.Length is 0 or > Max) throw new ArgumentException($"1 to {Max} nodes, not {_nodes.Length}", nameof(nodes));
+        if (_nodes.Length is 0 or > Max) throw new ArgumentException($"expected 1 to {Max} nodes, got {_nodes.Length}", nameof(nodes));
         Array.Fill(_positions, (short)-1);
         for (var i = 0; i < _nodes.Length; i++)
         {
-            if (_nodes[i].Value == 0 || _positions[_nodes[i].Value] >= 0) throw new ArgumentException($"node {_nodes[i]} is 0 or twice", nameof(nodes));
+            if (_nodes[i].Value == 0 || _positions[_nodes[i].Value] >= 0) throw new ArgumentException($"node id {_nodes[i]} is zero or a duplicate", nameof(nodes));
             _positions[_nodes[i].Value] = (short)i;
         }
         All = new NodeSet(_nodes.Length == 64 ? ulong.MaxValue : (1UL << _nodes.Length) - 1);
     }
 
-    /// <summary>How many nodes are configured.</summary>
+    /// <summary>The number of configured nodes.</summary>
     public int Count => _nodes.Length;
 
     /// <summary>Every configured node.</summary>
@@ -34,7 +34,7 @@ public sealed class NodeTable
     /// <summary>The node at a position.</summary>
     public NodeId this[int position] => _nodes[position];
 
-    /// <summary>The position of a node; false when it is not configured.</summary>
+    /// <summary>Gets the position of a node. Returns false if the node is not configured.</summary>
     public bool TryPosition(NodeId node, out int position)
     {
         position = _positions[node.Value];
@@ -42,14 +42,14 @@ public sealed class NodeTable
     }
 
     /// <summary>The position of a node that is known to be configured.</summary>
-    /// <exception cref="ArgumentException">It is not configured.</exception>
+    /// <exception cref="ArgumentException">The node is not configured.</exception>
     public int Position(NodeId node) =>
         TryPosition(node, out var position) ? position : throw new ArgumentException($"node {node} is not configured", nameof(node));
 
-    /// <summary>True when both have the same nodes, so that a set means the same by either.</summary>
+    /// <summary>Returns true if both tables contain the same nodes, so that sets need no translation between them.</summary>
     public bool HasSameNodes(NodeTable other) => _nodes.AsSpan().SequenceEqual(other._nodes);
 
-    /// <summary>The nodes that <paramref name="set"/> has by another table, by this one; nodes that are not in it are passed over.</summary>
+    /// <summary>Converts <paramref name="set"/> from another table's positions to this table's. Nodes missing from this table are omitted.</summary>
     public NodeSet Translate(NodeSet set, NodeTable from)
     {
         var translated = NodeSet.Empty;
@@ -61,7 +61,7 @@ public sealed class NodeTable
         return translated;
     }
 
-    /// <summary>Node ids of a set, ascending.</summary>
+    /// <summary>Returns the node ids in a set, in ascending order.</summary>
     public NodeId[] Nodes(NodeSet set)
     {
         var nodes = new NodeId[set.Count];
@@ -70,6 +70,6 @@ public sealed class NodeTable
         return nodes;
     }
 
-    /// <summary>The set of some nodes.</summary>
+    /// <summary>Creates the set that contains the given nodes.</summary>
     public NodeSet Set(IEnumerable<NodeId> nodes) => nodes.Aggregate(NodeSet.Empty, (set, node) => set.With(Position(node)));
 }

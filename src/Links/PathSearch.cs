@@ -1,20 +1,20 @@
 namespace Membership.Links;
 
-/// <summary>Finds the largest datagram that one path carries, and notices when it no longer does (RFC 8899 in spirit).</summary>
-/// <remarks>Up: the maximum first, then the sizes of common paths, then bisection. Down: while large datagrams are sent, one of that size is
-/// verified every second, or sooner; when its tries stay unanswered although small ones arrive, the path falls back to the minimum and is searched anew.</remarks>
+/// <summary>Path MTU discovery for one link to one peer, including black hole detection. Loosely follows RFC 8899.</summary>
+/// <remarks>The search tries the maximum size first, then common sizes, then bisects. While large datagrams are being sent, the current size is
+/// verified at least every second. If those probes go unanswered while small datagrams still arrive, the size falls back to the minimum and the search restarts.</remarks>
 internal sealed class PathSearch
 {
-    /// <summary>Tries before a larger size counts as too large.</summary>
+    /// <summary>The number of unanswered probes after which a candidate size counts as too large.</summary>
     public const int SearchTries = 3;
 
-    /// <summary>Tries before a size in use counts as swallowed: a false alarm costs more than here.</summary>
+    /// <summary>The number of unanswered probes after which the current size counts as black-holed. It exceeds <see cref="SearchTries"/> because a false alarm costs more.</summary>
     public const int VerifyTries = 5;
 
-    /// <summary>Bisection ends when less than this is to gain.</summary>
+    /// <summary>Bisection stops when the remaining range is at most this many bytes.</summary>
     private const int Granularity = 16;
 
-    /// <summary>Ethernet over IPv4, over IPv6, WireGuard over Ethernet.</summary>
+    /// <summary>The maximum UDP payloads of IPv4 over Ethernet, IPv6 over Ethernet and WireGuard over Ethernet.</summary>
     private static readonly int[] CommonSizes = [1472, 1452, 1392];
 
     private static readonly TimeSpan SearchAgain = TimeSpan.FromMinutes(10);
@@ -39,13 +39,13 @@ internal sealed class PathSearch
         Bytes = min;
     }
 
-    /// <summary>Largest UDP payload known to arrive.</summary>
+    /// <summary>The largest UDP payload, in bytes, that is known to reach the peer.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>When <see cref="NextProbe"/> has something to do.</summary>
+    /// <summary>The time at which <see cref="NextProbe"/> must next be called.</summary>
     public Instant Next => _trying != 0 ? _retryAt : _verifyAt < _searchAt ? _verifyAt : _searchAt;
 
-    /// <summary>The link came up: see whether what is known still holds, then look for more.</summary>
+    /// <summary>Starts discovery when the link comes up: verifies the known size, then searches for a larger one.</summary>
     public void Start(Instant now)
     {
         _tooLarge = _max + 1;
@@ -54,20 +54,20 @@ internal sealed class PathSearch
         else Choose(now);
     }
 
-    /// <summary>The link is down: nothing can be learnt.</summary>
+    /// <summary>Stops discovery while the link is down.</summary>
     public void Stop()
     {
         _trying = 0;
         _verifyAt = _searchAt = Instant.Never;
     }
 
-    /// <summary>A datagram above the minimum was sent: verify soon that such sizes still arrive.</summary>
+    /// <summary>Schedules a verification of the current size after a datagram larger than the minimum was sent.</summary>
     public void NoteLarge(Instant now, TimeSpan within)
     {
         if (_verifyAt == Instant.Never && _trying == 0) _verifyAt = now + within;
     }
 
-    /// <summary>Size of the probe to send now; 0 for none. <paramref name="hasShrunk"/>: the path swallows what it carried before.</summary>
+    /// <summary>Returns the size of the probe to send now, or 0 if none is due. <paramref name="hasShrunk"/> is true if the path now drops a size that it carried before.</summary>
     public int NextProbe(Instant now, Instant lastHeard, TimeSpan answerTime, out bool hasShrunk)
     {
         hasShrunk = false;
@@ -91,7 +91,7 @@ internal sealed class PathSearch
         return _trying;
     }
 
-    /// <summary>The peer received a probe of this size. True when the path turned out larger than known.</summary>
+    /// <summary>Handles the reply to a probe of this size. Returns true if the known path MTU increased.</summary>
     public bool OnReply(Instant now, int size)
     {
         if (size != _trying) return false;
@@ -108,7 +108,7 @@ internal sealed class PathSearch
 
     private int TriesMax => _trying == Bytes ? VerifyTries : SearchTries;
 
-    /// <summary>Only a path that still carries small datagrams proves anything by losing a large one.</summary>
+    /// <summary>Rejects the probed size after the last try, but only if the peer has been heard since. Otherwise the loss may be an outage rather than an MTU limit.</summary>
     private bool GiveUpAfterLastTry(Instant now, Instant lastHeard)
     {
         if (_tries < TriesMax || lastHeard <= _lastTry) return false;

@@ -1,6 +1,6 @@
 namespace Membership.Links;
 
-/// <summary>The accepted boot of a peer: its receiving ciphers and replay windows. Made only after the boot answered our own challenge.</summary>
+/// <summary>The decryption ciphers and replay windows for one incarnation of a peer. A session is created only after that incarnation has echoed this node's challenge.</summary>
 internal sealed class Session : IDisposable
 {
     private readonly ReplayWindow[] _windows;
@@ -21,33 +21,33 @@ internal sealed class Session : IDisposable
 
     public BootId Boot { get; }
 
-    /// <summary>Highest wire version that both sides speak.</summary>
+    /// <summary>The highest wire version that both nodes support.</summary>
     public byte WireVersion { get; }
 
-    /// <summary>Bodies between the two name nodes by id. Otherwise both have the same table, and sets travel as bits over it.</summary>
+    /// <summary>True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.</summary>
     public bool NamesNodes => WireVersion >= WireHeader.NamesNodes;
 
-    /// <summary>True after the peer said it leaves: nothing of this boot is accepted any more.</summary>
+    /// <summary>True after the peer announced its shutdown. The session then accepts no more datagrams.</summary>
     public bool HasLeft { get; set; }
 
     public ICipher Cipher(int slot, LinkId link) => _ciphers[slot, link.Index];
 
     public ReplayWindow Window(LinkId link) => _windows[link.Index];
 
-    /// <summary>True once another boot took its place.</summary>
+    /// <summary>True once another incarnation of the peer has replaced this one.</summary>
     public bool WasReplaced { get; set; }
 
-    /// <summary>True for the session of this boot, which was ended: only with its windows may the boot be heard again, or a recording would be.</summary>
+    /// <summary>Returns true if this session belongs to the given incarnation. A returning incarnation must reuse its ended session, whose replay windows reject its old datagrams.</summary>
     public bool IsOf(NodeId node, BootId boot) => _node == node && Boot == boot;
 
-    /// <summary>Opens with other keys from now on; boots and windows stay.</summary>
+    /// <summary>Derives new ciphers from other cluster keys. The incarnation and the replay windows are kept.</summary>
     public void Rekey(KeyRing keys)
     {
         Dispose();
         Resume(keys);
     }
 
-    /// <summary>Goes on after <see cref="Dispose"/>.</summary>
+    /// <summary>Derives the ciphers again so that the session can be used after <see cref="Dispose"/>.</summary>
     public void Resume(KeyRing keys) => _ciphers = Derive(keys);
 
     public void Dispose()
@@ -65,7 +65,7 @@ internal sealed class Session : IDisposable
     }
 }
 
-/// <summary>All that is known of one peer.</summary>
+/// <summary>The link layer's state for one peer.</summary>
 internal sealed class Peer
 {
     public Peer(int position, NodeId node, LinkOptions options)
@@ -76,69 +76,69 @@ internal sealed class Peer
         for (byte i = 0; i < Links.Length; i++) Links[i] = new PeerLink(new LinkId(i), options);
     }
 
-    /// <summary>By the table in force.</summary>
+    /// <summary>The peer's position in the current node table.</summary>
     public int Position { get; set; }
 
     public NodeId Node { get; }
 
-    /// <summary>The set of this peer alone.</summary>
+    /// <summary>The node set that contains only this peer.</summary>
     public NodeSet Set => NodeSet.Of(Position);
 
     public PeerLink[] Links { get; }
 
-    /// <summary>Null until a boot proved itself.</summary>
+    /// <summary>The current session, or null until a handshake has completed.</summary>
     public Session? Session { get; set; }
 
-    /// <summary>Product version of the last boot that answered our challenge or was found incompatible; empty until then.</summary>
+    /// <summary>The product version from the last handshake that completed or was rejected as incompatible. Empty before that.</summary>
     public string Product { get; set; } = "";
 
-    /// <summary>Highest wire version that both sides speak, by the same handshake; 0 until then, and where there is none.</summary>
+    /// <summary>The highest wire version that both nodes support according to the last handshake, or 0 if it is unknown or there is none.</summary>
     public byte WireVersion { get; set; }
 
-    /// <summary>Configuration digest of its last handshake.</summary>
+    /// <summary>The configuration digest from the peer's last handshake.</summary>
     public ulong ConfigurationDigest { get; set; }
 
-    /// <summary>When a datagram last came from its address that no key here opens; null: none has.</summary>
+    /// <summary>The last time a datagram from the peer's address failed to decrypt with this node's keys, or null if none has failed.</summary>
     public Instant? SealedOtherwiseAt { get; set; }
 
-    /// <summary>Our configuration has changed, and the peer has not answered a hello that says so.</summary>
+    /// <summary>True if the local configuration changed and the peer has not yet answered a hello that carries the new digest.</summary>
     public bool OwesAnswer { get; set; }
 
     public PeerState State { get; set; }
 
-    /// <summary>With whom the peer says it has two-way contact; null until it said so.</summary>
+    /// <summary>The nodes with which the peer reports two-way contact, or null before its first report.</summary>
     public NodeSet? Row { get; set; }
 
-    /// <summary>Links that carry frames to it, one bit each; 0 when there is no way.</summary>
+    /// <summary>The bitmask of links that carry frames to the peer, or 0 if there is no route.</summary>
     public byte Routes { get; set; }
 
-    /// <summary>The one link that carries passive traffic; valid while <see cref="Routes"/> is not 0.</summary>
+    /// <summary>The link that the passive policy uses. Valid only while <see cref="Routes"/> is not 0.</summary>
     public LinkId Best { get; set; }
 
-    /// <summary>When an unauthenticated hint started a burst whose verdict is due; null without one.</summary>
+    /// <summary>The time of the crash hint that probes are currently checking, or null if there is none.</summary>
     public Instant? HintAt { get; set; }
 
-    /// <summary>The others were told of the present silence.</summary>
+    /// <summary>True if the other peers have been sent a suspicion message about this peer's current silence.</summary>
     public bool IsToldOf { get; set; }
 
-    /// <summary>When the others were last told.</summary>
+    /// <summary>The time at which the last suspicion message about this peer was sent.</summary>
     public Instant ToldAt { get; set; } = new(long.MinValue / 2);
 
-    /// <summary>Greetings in a row that it has answered while it heard nothing else of us.</summary>
+    /// <summary>The number of consecutive handshakes that the peer answered while it reported receiving no other traffic from this node.</summary>
     public int UnheardAnswers { get; set; }
 
-    /// <summary>Of the newest report of its boot, by its own clock; and when that came. Null: there is none.</summary>
+    /// <summary>The peer's timestamp in the newest report from its current incarnation, and the local arrival time. Null before the first report.</summary>
     public (uint Stamp, Instant At)? Newest { get; set; }
 
-    /// <summary>Our challenge that is not answered yet.</summary>
+    /// <summary>The outstanding challenge that this node sent to the peer.</summary>
     public ChallengeBits Challenge { get; set; }
 
     public Instant ChallengeSince { get; set; }
 
-    /// <summary>The challenge that the present boot answered; copies of the answer on other links are no news.</summary>
+    /// <summary>The last challenge that the peer echoed, used to ignore duplicates of that reply on other links.</summary>
     public ChallengeBits Answered { get; set; }
 
-    /// <summary>When an incompatibility was last reported.</summary>
+    /// <summary>The last time this peer was reported as incompatible.</summary>
     public Instant? IncompatibleAt { get; set; }
 
     public Reassembly Fragments { get; } = new();
@@ -153,7 +153,7 @@ internal sealed class Peer
         }
     }
 
-    /// <summary>Bit per link on which the peer is heard.</summary>
+    /// <summary>The bitmask of links on which this node receives from the peer.</summary>
     public byte HeardLinks
     {
         get
@@ -165,7 +165,7 @@ internal sealed class Peer
         }
     }
 
-    /// <summary>Slowest measured round trip over its links; zero while none is measured.</summary>
+    /// <summary>The largest smoothed round-trip time over the peer's links, or zero if none has been measured.</summary>
     public TimeSpan RttMax
     {
         get
@@ -178,32 +178,32 @@ internal sealed class Peer
     }
 }
 
-/// <summary>One link to one peer: what is heard on it, what is due on it.</summary>
+/// <summary>The liveness state, timers and statistics of one link to one peer.</summary>
 internal sealed class PeerLink(LinkId id, LinkOptions options)
 {
     public LinkId Id { get; } = id;
 
-    /// <summary>An authentic datagram came lately enough.</summary>
+    /// <summary>True if an authentic datagram arrived on this link recently enough for it not to have timed out.</summary>
     public bool Hears { get; set; }
 
-    /// <summary>The peer's latest report says that it hears us here.</summary>
+    /// <summary>True if the peer's latest report states that it receives from this node on this link.</summary>
     public bool HeardByPeer { get; set; }
 
-    /// <summary>Last state told upwards.</summary>
+    /// <summary>The link state that was last reported to the upper layer.</summary>
     public LinkState State { get; set; }
 
     public Instant? LastHeard { get; set; }
 
-    /// <summary>The peer promises a report every pace here (else at the far pace).</summary>
+    /// <summary>True if the peer sends on this link at the ring neighbour heartbeat interval rather than the longer non-neighbour interval.</summary>
     public bool PeerIsNear { get; set; } = true;
 
-    /// <summary>When the next heartbeat (or hello) goes out.</summary>
+    /// <summary>The time at which the next heartbeat or hello is due.</summary>
     public Instant NextBeat { get; set; } = Instant.Never;
 
-    /// <summary>The next heartbeat carries news: other traffic does not stand in for it.</summary>
+    /// <summary>True if the next heartbeat reports a change, so it must be sent even if other traffic is flowing.</summary>
     public bool HasNews { get; set; }
 
-    /// <summary>News or first contact: the next heartbeat leaves at <paramref name="at"/> at the latest.</summary>
+    /// <summary>Forces a heartbeat no later than <paramref name="at"/>, to report a change or to make first contact.</summary>
     public void BeatBy(Instant at)
     {
         HasNews = true;
@@ -212,49 +212,49 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
 
     public Instant LastBeat { get; set; } = new(long.MinValue / 2);
 
-    /// <summary>When anything sealed last went out to it here.</summary>
+    /// <summary>The last time any datagram other than a handshake was sent to the peer on this link.</summary>
     public Instant LastSent { get; set; } = new(long.MinValue / 2);
 
-    /// <summary>Counts our reports here.</summary>
+    /// <summary>The sequence number of the last report sent on this link.</summary>
     public uint Sequence { get; set; }
 
-    /// <summary>A series of probes is under way.</summary>
+    /// <summary>True while a series of probes is in progress.</summary>
     public bool IsProbing { get; set; }
 
-    /// <summary>Silence is counted from here (or from when it was last heard, if that is later).</summary>
+    /// <summary>The instant from which the link_down timeout runs, unless a datagram has arrived since.</summary>
     public Instant SilentSince { get; set; }
 
-    /// <summary>Probes since the series began, none answered.</summary>
+    /// <summary>The number of unanswered probes in the current series.</summary>
     public int Unanswered { get; set; }
 
-    /// <summary>Probes of the burst still to go at the burst's pace.</summary>
+    /// <summary>The number of probes still to be sent at the short burst interval.</summary>
     public int BurstLeft { get; set; }
 
     public Instant NextProbe { get; set; }
 
     public Instant LastProbe { get; set; }
 
-    /// <summary>The peer's latest stamp and when it came; echoed in our reports.</summary>
+    /// <summary>The latest timestamp received from the peer. This node's reports echo it to measure round-trip time.</summary>
     public uint TheirStamp { get; set; }
 
     public Instant TheirStampAt { get; set; }
 
-    /// <summary>Smoothed round trip; null until measured.</summary>
+    /// <summary>The smoothed round-trip time, or null until it has been measured.</summary>
     public TimeSpan? Rtt { get; set; }
 
-    /// <summary>Every round trip measured.</summary>
+    /// <summary>The histogram of all round-trip time samples.</summary>
     public DurationHistogram RoundTrips { get; } = new();
 
     public LossMeter Loss { get; } = new();
 
     public PathSearch Path { get; } = new(options.DatagramBytesMin, options.DatagramBytesMax);
 
-    /// <summary>Handshake messages answered in the second that began at <see cref="AnswersSince"/>.</summary>
+    /// <summary>The number of hellos answered in the second that began at <see cref="AnswersSince"/>.</summary>
     public int Answers { get; set; }
 
     public Instant AnswersSince { get; set; }
 
-    /// <summary>Forgets what belonged to an earlier boot of the peer; the path's size is kept.</summary>
+    /// <summary>Clears the state that belongs to the peer's previous incarnation. The path MTU is kept.</summary>
     public void Reset()
     {
         Hears = HeardByPeer = IsProbing = false;

@@ -1,36 +1,36 @@
 namespace Membership.Links;
 
-/// <summary>Puts the pieces of frames of one peer together; a frame comes out whole or not at all.</summary>
-/// <remarks>At most <see cref="FramesMax"/> frames at a time, the oldest is given up for a newer one. Buffers are made at a peer's first authentic piece and kept.</remarks>
+/// <summary>Reassembles the fragmented frames from one peer. A frame is returned complete or not at all.</summary>
+/// <remarks>At most <see cref="FramesMax"/> frames are in progress; a newer frame evicts the oldest. Buffers are allocated when the first authentic fragment needs them and are then reused.</remarks>
 internal sealed class Reassembly
 {
-    /// <summary>Frames of one peer that may be incomplete at a time.</summary>
+    /// <summary>The maximum number of incomplete frames per peer.</summary>
     public const int FramesMax = 4;
 
-    /// <summary>No piece is overtaken by this many frames. A number that seems older has wrapped while this node was not a target.</summary>
+    /// <summary>An upper bound on reordering, in frames. A frame number that appears older than this has wrapped around while this node was not a recipient.</summary>
     private const uint BehindMax = 1 << 20;
 
     private readonly Slot?[] _slots = new Slot?[FramesMax];
     private uint _newest;
     private bool _any;
 
-    /// <summary>What became of a piece.</summary>
+    /// <summary>The result of adding a fragment.</summary>
     public enum Outcome
     {
-        /// <summary>Kept; the frame is not complete.</summary>
+        /// <summary>The fragment was stored, and the frame is still incomplete.</summary>
         Kept,
 
         /// <summary>The frame is complete.</summary>
         Complete,
 
-        /// <summary>A copy of what is here already, or of a frame that was complete.</summary>
+        /// <summary>The fragment is a duplicate, possibly of an already completed frame.</summary>
         Copy,
 
-        /// <summary>Fits no frame, or one that was given up.</summary>
+        /// <summary>The fragment is inconsistent with its frame, or its frame was evicted.</summary>
         Refused,
     }
 
-    /// <summary>Adds one piece whose header was checked. <paramref name="frame"/> is valid until the next call.</summary>
+    /// <summary>Adds a fragment whose header has been validated. <paramref name="frame"/> is valid until the next call.</summary>
     public Outcome Add(in FragmentHeader header, ReadOnlySpan<byte> piece, out ReadOnlySpan<byte> frame)
     {
         frame = default;
@@ -46,7 +46,7 @@ internal sealed class Reassembly
         return Outcome.Complete;
     }
 
-    /// <summary>Forgets the pieces of an earlier boot.</summary>
+    /// <summary>Discards the fragments from the peer's previous incarnation.</summary>
     public void Reset()
     {
         foreach (var slot in _slots)

@@ -1,10 +1,10 @@
 namespace Membership.Links;
 
-/// <summary>Remembers which of the last 4096 counters of one (sender, boot, link) were seen.</summary>
-/// <remarks>A ring of bits indexed by counter. Moved only by <see cref="Accept"/>, which is called after the tag verified.</remarks>
+/// <summary>An anti-replay window that records which of the last 4096 counters were seen from one sender incarnation on one link.</summary>
+/// <remarks>The window is a circular bitmap indexed by counter. Only <see cref="Accept"/> advances it, and that is called only after the tag has been verified.</remarks>
 internal sealed class ReplayWindow
 {
-    /// <summary>Counters further behind the highest than this are refused.</summary>
+    /// <summary>The window size. A counter that is at least this far behind the highest one is rejected.</summary>
     public const int Size = 4096;
 
     private const int Words = Size / 64;
@@ -12,14 +12,14 @@ internal sealed class ReplayWindow
     private ulong _highest;
     private bool _any;
 
-    /// <summary>True when the counter was seen or lies behind the window.</summary>
+    /// <summary>Returns true if the counter has been seen or is older than the window.</summary>
     public bool IsStale(ulong counter)
     {
         if (!_any || counter > _highest) return false;
         return _highest - counter >= Size || (_seen[Word(counter)] & Bit(counter)) != 0;
     }
 
-    /// <summary>Records an authentic counter that <see cref="IsStale"/> let through.</summary>
+    /// <summary>Records the counter of an authentic datagram that passed <see cref="IsStale"/>.</summary>
     public void Accept(ulong counter)
     {
         if (!_any || counter > _highest)

@@ -2,33 +2,33 @@ using System.Buffers.Binary;
 
 namespace Membership.Links;
 
-/// <summary>What a datagram is, in clear.</summary>
+/// <summary>The datagram class in the plaintext header, which selects the decryption key.</summary>
 internal enum WireClass : byte
 {
-    /// <summary>Hello, challenge or response under the fixed handshake key; its format is frozen for all versions.</summary>
+    /// <summary>A hello, challenge or response, encrypted with the fixed handshake key. The format is frozen across all versions.</summary>
     Handshake,
 
-    /// <summary>Everything else, under the key of the sender's boot and link.</summary>
+    /// <summary>Any other datagram, encrypted with the key for the sender's incarnation and link.</summary>
     Sealed,
 }
 
-/// <summary>The 24 clear bytes before each ciphertext; all of them are associated data.</summary>
-/// <remarks>version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the boot id u64; little-endian.</remarks>
+/// <summary>The 24-byte plaintext header of each datagram. The whole header is authenticated as associated data.</summary>
+/// <remarks>Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation id u64.</remarks>
 internal readonly record struct WireHeader(byte Version, WireClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong BootShort)
 {
-    /// <summary>Bytes of the header.</summary>
+    /// <summary>The size of the header in bytes.</summary>
     public const int Bytes = 24;
 
-    /// <summary>Bytes a datagram has beyond its body: header and tag.</summary>
+    /// <summary>The combined size of the header and the authentication tag in bytes.</summary>
     public const int Overhead = Bytes + ICipher.TagBytes;
 
-    /// <summary>The version of the header, in its first byte.</summary>
+    /// <summary>The header format version, stored in the first byte.</summary>
     public const byte CurrentVersion = 1;
 
-    /// <summary>Wire version since which bodies name nodes by id, so that the tables of two nodes may differ.</summary>
+    /// <summary>The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.</summary>
     public const byte NamesNodes = 2;
 
-    /// <summary>Bytes of a nonce.</summary>
+    /// <summary>The size of an AEAD nonce in bytes.</summary>
     public const int NonceBytes = 12;
 
     /// <summary>Reads a header; the caller has checked that <paramref name="datagram"/> has at least 40 bytes.</summary>
@@ -54,7 +54,7 @@ internal readonly record struct WireHeader(byte Version, WireClass Class, byte K
         BinaryPrimitives.WriteUInt64LittleEndian(datagram[16..], BootShort);
     }
 
-    /// <summary>Sealed: link and counter. Handshake: low half of the random boot id's low half, and a counter that began at random.</summary>
+    /// <summary>Writes the AEAD nonce. For regular traffic it is the link index and the counter. For a handshake it is the low 32 bits of the incarnation id and a counter with a random start.</summary>
     public void WriteNonce(Span<byte> nonce)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == WireClass.Sealed ? Link.Index : (uint)BootShort);

@@ -7,11 +7,11 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>The one text form of what a node reports: logs, scenarios and simulator traces all use it, so that a production log can be laid beside a trace.</summary>
-/// <remarks>Nodes appear by their number. Every text is one line.</remarks>
+/// <summary>Formats a node's events as text. Logs, scenarios and simulator traces share this format, so a production log can be compared with a trace.</summary>
+/// <remarks>Nodes are shown by numeric id. Every result is a single line.</remarks>
 public static class Describe
 {
-    /// <summary><c>view regular 1.2a.9f3c51d0 members=(1,2) joined=(2)</c></summary>
+    /// <summary>Formats a view, for example <c>view regular 1.2a.9f3c51d0 members=(1,2) joined=(2)</c></summary>
     public static string Of(View view)
     {
         var text = new StringBuilder(view.Transitional ? "view transitional " : "view regular ").Append(view.Id).Append(" members=");
@@ -21,12 +21,12 @@ public static class Describe
         return text.ToString();
     }
 
-    /// <summary><c>deliver safe from=3 seq=12.0 counter=4 ring=1.2a.9f3c51d0 size=5</c></summary>
+    /// <summary>Formats a delivery, for example <c>deliver safe from=3 seq=12.0 counter=4 ring=1.2a.9f3c51d0 size=5</c></summary>
     public static string Of(in Delivery delivery, int size) => string.Create(
         CultureInfo.InvariantCulture,
         $"deliver {Word(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} ring={delivery.Ring} size={size}");
 
-    /// <summary><c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>; members are node.session.</summary>
+    /// <summary>Formats a group change, for example <c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>. Members are shown as node.session.</summary>
     public static string Of(GroupChange change)
     {
         var text = new StringBuilder("group \"").Append(change.Group).Append("\" ").Append(Word(change.Reason));
@@ -36,12 +36,12 @@ public static class Describe
         return text.Append(CultureInfo.InvariantCulture, $" change={change.Change}").ToString();
     }
 
-    /// <summary><c>group "chat" message from=3.1 level=safe seq=12.0 counter=4 size=5</c></summary>
+    /// <summary>Formats a group message, for example <c>group "chat" message from=3.1 level=safe seq=12.0 counter=4 size=5</c></summary>
     public static string Of(in GroupDelivery message, int size) => string.Create(
         CultureInfo.InvariantCulture,
         $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} level={Word(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} size={size}");
 
-    /// <summary><c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c></summary>
+    /// <summary>Formats a quorum state, for example <c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c></summary>
     public static string Of(QuorumState state)
     {
         var word = state.IsQuorate ? "yes" : "no";
@@ -49,14 +49,14 @@ public static class Describe
         return string.Create(CultureInfo.InvariantCulture, $"quorum {word}{synchronizing} epoch={state.Epoch} view={state.View?.Id}: {state.Reason}");
     }
 
-    /// <summary><c>tick</c>, <c>acquire-locks</c>, <c>datagram+locks</c>: the call, and what it brought.</summary>
+    /// <summary>Formats an input as the method name and the services that received deliveries, for example <c>tick</c>, <c>acquire-locks</c> or <c>datagram+locks</c>.</summary>
     public static string Of(in NodeInput input)
     {
         var call = input.Call.StartsWith("On", StringComparison.Ordinal) ? input.Call[2..] : input.Call;
         return input.Brought == Brought.Nothing ? Dashed(call) : $"{Dashed(call)}+{input.Brought.ToString().ToLowerInvariant().Replace(", ", "+", StringComparison.Ordinal)}";
     }
 
-    /// <summary>Something of a node.</summary>
+    /// <summary>Formats a diagnostic event of a node.</summary>
     public static string Of(NodeFact fact, NodeTable nodes) => fact switch
     {
         NodeFact.Ring ring => Of(ring.Fact, nodes),
@@ -68,7 +68,7 @@ public static class Describe
         _ => fact.ToString(),
     };
 
-    /// <summary>Something of the ring.</summary>
+    /// <summary>Formats a diagnostic event of the ring protocol.</summary>
     public static string Of(TotemFact fact, NodeTable nodes) => fact switch
     {
         TotemFact.StateChanged change => $"{Word(change.From)} -> {Word(change.To)} ring={change.Ring}",
@@ -84,7 +84,7 @@ public static class Describe
         _ => fact.ToString(),
     };
 
-    /// <summary><c>TokenLost</c> as <c>token-lost</c>.</summary>
+    /// <summary>Formats an enum value in kebab case, for example <c>TokenLost</c> as <c>token-lost</c>.</summary>
     public static string Word<T>(T value)
         where T : struct, Enum => Dashed(value.ToString());
 

@@ -4,31 +4,31 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <summary>What a node asks its host to do, in order. Spans are valid during the call only.</summary>
-/// <remarks>The daemon executes them, the simulator records them: the node cannot tell the difference.</remarks>
+/// <summary>The I/O that a node requests from its host. The host executes the calls in order. Spans are valid only during a call.</summary>
+/// <remarks>The daemon executes these effects and the simulator records them. The node behaves identically in both.</remarks>
 public interface INodeEffects
 {
-    /// <summary>Who is told what happened. Asked for anew for each report, so that a host knows that there is one.</summary>
+    /// <summary>The observer that receives the node's events. The node reads this property once per event, so the host can detect that an event is being reported.</summary>
     INodeObserver Observer { get; }
 
-    /// <summary>Send datagrams of <paramref name="segmentBytes"/> each (the last may be shorter) to each target on one link.</summary>
+    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each to every target on one link. The last datagram may be shorter.</summary>
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
-    /// <summary>Make this durable, then feed <see cref="MembershipNode.OnQuorumPersisted"/>; give the newest one to the next start. Verdicts do not wait for it, changes of votes do.</summary>
+    /// <summary>Persists the quorum record. The host then calls <see cref="MembershipNode.OnQuorumPersisted"/>, and supplies the latest record at the next startup. Vote changes wait for the write; quorum decisions do not.</summary>
     void PersistQuorum(QuorumRecord record);
 
-    /// <summary>Make this durable, then feed <see cref="MembershipNode.OnTablesPersisted"/>; give the newest one to the next start.</summary>
+    /// <summary>Persists the replicated tables. The host then calls <see cref="MembershipNode.OnTablesPersisted"/>, and supplies the latest record at the next startup.</summary>
     void PersistTables(TableRecord record);
 
-    /// <summary>Make ring sequences up to <paramref name="upTo"/> durable (two generations and a checksum), then feed <see cref="MembershipNode.OnReserved"/>.</summary>
+    /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, in two checksummed generations. The host then calls <see cref="MembershipNode.OnReserved"/>.</summary>
     void Reserve(ulong upTo);
 
-    /// <summary>Keep a tripwire connection to each of these ring neighbours.</summary>
+    /// <summary>Asks the host to keep a tripwire (an idle TCP connection that detects a crash) open to each of these ring neighbours.</summary>
     void Neighbours(NodeSet neighbours);
 
-    /// <summary>Throw away what the operating system has queued on the sockets: it is older than a stall of this node.</summary>
+    /// <summary>Discards the datagrams queued in the sockets' receive buffers, which are stale because this node stalled.</summary>
     void DiscardReceived();
 
-    /// <summary>The node has left; the host may stop.</summary>
+    /// <summary>Reports that the node has left the ring, so the host may stop.</summary>
     void Left();
 }

@@ -8,137 +8,137 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>What a node reports, in order. Payloads are valid during the call only; what is of no interest is left out.</summary>
+/// <summary>Receives a node's events in order. Payloads are valid only during the call. Every method does nothing by default, so implement only those you need.</summary>
 public interface INodeObserver
 {
-    /// <summary>A message of the raw ring, in its place of the order.</summary>
+    /// <summary>Delivers a raw ring message in total order.</summary>
     void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
     }
 
-    /// <summary>A view, in its place of the order.</summary>
+    /// <summary>Delivers a view, totally ordered with the messages.</summary>
     void InstallView(View view)
     {
     }
 
-    /// <summary>The verdict about quorum changed, or the view it is about; in its place of the order, after that view.</summary>
+    /// <summary>Reports a change of the quorum state or of the view it applies to. Called in total order, after that view has been delivered.</summary>
     void QuorumChanged(QuorumState state)
     {
     }
 
-    /// <summary>What is in force for the whole cluster changed, or what its members' files say. The host gives the node what follows from it: <see cref="MembershipNode.Reconfigure"/>.</summary>
+    /// <summary>Reports a change of the active cluster configuration or of the members' configuration files. The host applies the result by calling <see cref="MembershipNode.Reconfigure"/>.</summary>
     void ConfigurationChanged(ClusterConfigurationState state)
     {
     }
 
-    /// <summary>The host is to read this node's file again and to say what it found: <see cref="MembershipNode.OnFileRead"/>.</summary>
+    /// <summary>Asks the host to reload this node's configuration file and pass the result to <see cref="MembershipNode.OnFileRead"/>.</summary>
     void ReadFile()
     {
     }
 
-    /// <summary>The change asked for by <see cref="MembershipNode.ChangeQuorum"/> took effect (null), or was refused and why.</summary>
+    /// <summary>Reports the outcome of <see cref="MembershipNode.ChangeQuorum"/>. The error is null on success, or else the reason for the rejection.</summary>
     void QuorumChangeDone(ulong tag, string? error)
     {
     }
 
-    /// <summary>The membership of a group changed, in its place of the order. Called for every group, local members or not.</summary>
+    /// <summary>Reports a group membership change in total order. Called for every group, with or without local members.</summary>
     void GroupChanged(GroupChange change)
     {
     }
 
-    /// <summary>A message of a group with members here, or of a sender of this node, in its place of the order.</summary>
+    /// <summary>Delivers a group message in total order if the group has local members or the sender is local.</summary>
     void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
     }
 
-    /// <summary>An accepted group message of this node was ordered after its sender's membership had ended: nobody gets it.</summary>
+    /// <summary>Reports that an accepted local group message was not delivered, because it was ordered after its sender had left the group.</summary>
     void GroupDropped(ulong counter)
     {
     }
 
-    /// <summary>An accepted message of this node will be delivered nowhere (only when the node leaves). Of one that was ordered but not yet delivered here when the node stops, nothing is said: others may deliver it.</summary>
+    /// <summary>Reports that an accepted local message will not be delivered anywhere. This happens only when the node leaves. A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.</summary>
     void Failed(ulong counter)
     {
     }
 
-    /// <summary>The tables of resources, or of locks, go on in this era.</summary>
+    /// <summary>Reports that the resource table or the lock table has entered a new era (an epoch of the replicated state).</summary>
     void EraBegan(ulong era)
     {
     }
 
-    /// <summary>The resources changed, or what is known of them.</summary>
+    /// <summary>Reports a change of the resources or of their status.</summary>
     void ResourcesChanged(FailoverState state)
     {
     }
 
-    /// <summary>The keeper of this machine has to start this; its answer goes to <see cref="MembershipNode.OnResourceStarted"/> or <see cref="MembershipNode.OnResourceEnded"/>.</summary>
+    /// <summary>Asks the local keeper to start a resource. The host passes the result to <see cref="MembershipNode.OnResourceStarted"/> or <see cref="MembershipNode.OnResourceEnded"/>.</summary>
     void StartResource(ResourceSpec spec, ulong startNumber)
     {
     }
 
-    /// <summary>The keeper has to stop what was started with this number, and to kill it after this time; see <see cref="IFailoverEffects.StopResource"/>.</summary>
+    /// <summary>Asks the local keeper to stop the resource instance with this start number, and to kill it after the timeout. See <see cref="IFailoverEffects.StopResource"/>.</summary>
     void StopResource(string name, ulong startNumber, TimeSpan? within)
     {
     }
 
-    /// <summary>The keeper of this machine has to do this about the power of another one; the answer goes to <see cref="MembershipNode.OnPower"/>.</summary>
+    /// <summary>Asks the local keeper to perform a fencing action on another node. The host passes the result to <see cref="MembershipNode.OnPower"/>.</summary>
     void Power(PowerOrder order)
     {
     }
 
-    /// <summary>All members know what the keeper of this machine has: from here on its lease is renewed. Comes before the first order to it, and is repeated. Until then the lease that an earlier daemon gave it runs out.</summary>
+    /// <summary>Reports that all members know which resources the local keeper holds, so the host may start renewing its lease. Until then, the lease from the previous daemon runs down. Called before the first command to the keeper, and may be repeated.</summary>
     void KeeperKnown()
     {
     }
 
-    /// <summary>What this node has been given it may hold until an instant, or longer. Called for each token.</summary>
+    /// <summary>Reports that this node may keep its resources at least until the given instant. Called on every token rotation.</summary>
     void LeaseRenewed(Instant until)
     {
     }
 
-    /// <summary>The operation numbered so by <see cref="MembershipNode.Operate"/> is in the table of resources.</summary>
+    /// <summary>Reports that the operation with this number from <see cref="MembershipNode.Operate"/> has been committed to the resource table.</summary>
     void OperationDone(ulong number)
     {
     }
 
-    /// <summary>A session of this host has to hear something of its locks.</summary>
+    /// <summary>Delivers a lock event for a local session.</summary>
     void LockNews(in LockNews news)
     {
     }
 
-    /// <summary>What the host of a member, this one included, gave to <see cref="MembershipNode.Report"/>.</summary>
+    /// <summary>Delivers a payload that the host of a member, possibly this one, passed to <see cref="MembershipNode.Report"/>.</summary>
     void Reported(NodeId from, ReadOnlySpan<byte> report)
     {
     }
 
-    /// <summary>Something for the log.</summary>
+    /// <summary>Reports a diagnostic event for the log.</summary>
     void Fact(NodeFact fact)
     {
     }
 }
 
-/// <summary>Things worth a line in a log or trace.</summary>
+/// <summary>A diagnostic event of a node, for logs and traces.</summary>
 public abstract record NodeFact
 {
     private NodeFact()
     {
     }
 
-    /// <summary>Reported by the ring.</summary>
+    /// <summary>A diagnostic event of the ring protocol.</summary>
     public sealed record Ring(TotemFact Fact) : NodeFact;
 
-    /// <summary>A peer came, went or changed its boot.</summary>
+    /// <summary>A peer's reachability or incarnation changed.</summary>
     public sealed record Peer(NodeId Node, BootId Boot, PeerState State, PeerReason Reason) : NodeFact;
 
-    /// <summary>One link to one peer changed.</summary>
+    /// <summary>The state of one link to one peer changed.</summary>
     public sealed record Link(NodeId Node, LinkId LinkId, LinkState State) : NodeFact;
 
-    /// <summary>A member's replicated tables differed from those of the others where they should be the same; all go on with one of them.</summary>
+    /// <summary>A member's replicated tables diverged from the other members' at the same log position. All members adopt one of the states.</summary>
     public sealed record TablesDiffered(NodeId Node, Place Place) : NodeFact;
 
-    /// <summary>Programs of a lost daemon have their locks no longer.</summary>
+    /// <summary>The locks held by the clients of a lost daemon were released.</summary>
     public sealed record LocksFreed(FreedLocks Locks, Place Place) : NodeFact;
 
-    /// <summary>A peer speaks another version or has another configuration.</summary>
+    /// <summary>A peer has an incompatible wire version or configuration.</summary>
     public sealed record Incompatible(NodeId Node, string Mine, string Theirs) : NodeFact;
 }

@@ -6,16 +6,16 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>The locks of a node with what keeps them the same on all nodes: apart from the resources, so that a member of a version without locks holds up nothing but locks.</summary>
+/// <summary>This node's replica of the lock table. Locks are replicated separately from resources, so a member whose release lacks locks blocks only locks.</summary>
 internal sealed class LockReplica : Replica, ILockEffects
 {
-    /// <summary>Upper bound of what replication writes before an operation.</summary>
+    /// <summary>An upper bound on the size of the header that replication adds to an operation.</summary>
     private const int OperationHeaderBytesMax = 64;
 
-    /// <summary>A piece of the table ends with the first entry beyond its size, so it must stay well below the message limit.</summary>
+    /// <summary>The ratio of the message limit to the maximum snapshot chunk size. A chunk can overshoot its size by one entry, so it must stay well below the limit.</summary>
     private const int PiecesPerMessage = 4;
 
-    /// <param name="messageBytesMax">The ring drops larger messages.</param>
+    /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
     public LockReplica(ReplicationOptions options, ulong boot, IReplicatedTable resources, int messageBytesMax)
     {
         options = options with { PieceBytes = Math.Min(options.PieceBytes, messageBytesMax / PiecesPerMessage) };
@@ -33,7 +33,7 @@ internal sealed class LockReplica : Replica, ILockEffects
 
     public override Instant NextDeadline => Replication.NextDeadline < Locks.NextDeadline ? Replication.NextDeadline : Locks.NextDeadline;
 
-    /// <summary>Begins an input. Whoever slept beyond the lease has lost all, before anything can renew it.</summary>
+    /// <summary>Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can renew the lease.</summary>
     public override void Begin(Instant now)
     {
         Locks.IsLeaseOver = now >= Replication.HoldsUntil;
@@ -52,11 +52,11 @@ internal sealed class LockReplica : Replica, ILockEffects
         base.Settle(now);
     }
 
-    public override void Persist(TableRecord record) => throw new UnreachableException("locks are not kept on disk");
+    public override void Persist(TableRecord record) => throw new UnreachableException("locks are never persisted");
 
     public override void OperationDone(ulong number, Place place)
     {
-        // Sessions hear of their locks instead.
+        // Sessions are notified through lock events instead.
     }
 
     ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits) => Replication.Submit(0, operation, this, whoWaits);

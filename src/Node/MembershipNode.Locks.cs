@@ -4,22 +4,22 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <content>Locks, as the host's sessions ask for them. What comes of it they hear by <see cref="INodeObserver.LockNews"/>.</content>
+/// <content>Lock requests from the host's sessions. The results arrive through <see cref="INodeObserver.LockNews"/>.</content>
 public sealed partial class MembershipNode
 {
-    /// <summary>The locks, for reading only.</summary>
+    /// <summary>The lock manager. Callers must only read from it.</summary>
     public LockNode Locks => _locks.Locks;
 
-    /// <summary>Where the locks stand in their history: at one place they are the same at all members.</summary>
+    /// <summary>The log position of the lock table. All members have the same table at the same position.</summary>
     public Place LocksPlace => _locks.Replication.Place;
 
-    /// <summary>Until when the programs of this host may act on locks, by this node's clock.</summary>
+    /// <summary>The local time until which this node's clients may use their locks.</summary>
     public Instant LocksHeldUntil => _locks.Replication.HoldsUntil;
 
-    /// <summary>Members without which locks stand still: they run a version that has none, or have not spoken yet.</summary>
+    /// <summary>The members whose missing state report blocks all lock operations. They have not reported yet, or run a release without locks.</summary>
     public IReadOnlyList<NodeId> LocksAwait => _locks.Replication.Awaited;
 
-    /// <summary>A program of this host begins to use locks; returns the number of its session. It has to ask by <see cref="ExtendLocks"/> again and again.</summary>
+    /// <summary>Opens a lock session for a client and returns its number. The client must keep renewing the session with <see cref="ExtendLocks"/>.</summary>
     public uint OpenLocks(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -28,7 +28,7 @@ public sealed partial class MembershipNode
         return session;
     }
 
-    /// <summary>Until when a session may act on the locks that it has; null: it has lost them, and is over.</summary>
+    /// <summary>Renews a session's lease and returns the time until which it may use its locks. Returns null if the session has ended and lost its locks.</summary>
     public Instant? ExtendLocks(Instant now, uint session, INodeEffects effects)
     {
         Begin(now, effects);
@@ -37,7 +37,7 @@ public sealed partial class MembershipNode
         return until;
     }
 
-    /// <summary>A session that has said nothing yet goes on for one of another node, with all its locks; the program is done with that node. False: too much is under way.</summary>
+    /// <summary>Migrates a session and all its locks from another node to a new, unused local session. The client must have stopped using the other node. Returns false if too many operations are in flight.</summary>
     public bool ResumeLocks(Instant now, uint session, SessionId former, INodeEffects effects)
     {
         Begin(now, effects);
@@ -46,10 +46,10 @@ public sealed partial class MembershipNode
         return isTaken;
     }
 
-    /// <summary>The locks that the other members know are on their way to this one.</summary>
+    /// <summary>True while this node is receiving a snapshot of the lock table from another member.</summary>
     public bool LocksAreBehind => _locks.Replication.IsBehind;
 
-    /// <summary>A session does not want what it waited for when it came from another node. Returns what that was.</summary>
+    /// <summary>Cancels the pending requests that a migrated session inherited from its former node, and returns their ids.</summary>
     public IReadOnlyList<ulong> ForgetAskedElsewhere(Instant now, uint session, INodeEffects effects)
     {
         Begin(now, effects);
@@ -58,7 +58,7 @@ public sealed partial class MembershipNode
         return asked;
     }
 
-    /// <summary>A session asks for locks, at one place of the order.</summary>
+    /// <summary>Requests locks for a session. All requests are applied at one position in the total order.</summary>
     public LockAnswer AcquireLocks(Instant now, uint session, IReadOnlyList<LockOperation.Acquire> asked, INodeEffects effects)
     {
         Begin(now, effects);
@@ -67,7 +67,7 @@ public sealed partial class MembershipNode
         return answer;
     }
 
-    /// <summary>A session wants another mode of a lock that it has.</summary>
+    /// <summary>Requests the conversion of a held lock to another mode.</summary>
     public LockAnswer ConvertLock(Instant now, uint session, LockOperation.Convert asked, INodeEffects effects)
     {
         Begin(now, effects);
@@ -76,7 +76,7 @@ public sealed partial class MembershipNode
         return answer;
     }
 
-    /// <summary>A session that may only keep a lock says that it uses it.</summary>
+    /// <summary>Marks a session's cached lock as in use.</summary>
     public void UseLock(Instant now, uint session, ulong request, INodeEffects effects)
     {
         Begin(now, effects);
@@ -84,7 +84,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>A session that may write leaves a value for the next ones. False: too much is under way.</summary>
+    /// <summary>Stores a lock's value for later holders. The session must hold the lock in a mode that allows writing. Returns false if too many operations are in flight.</summary>
     public bool WriteLock(Instant now, uint session, ulong request, byte[] value, INodeEffects effects)
     {
         Begin(now, effects);
@@ -93,7 +93,7 @@ public sealed partial class MembershipNode
         return isTaken;
     }
 
-    /// <summary>An operator ends a session of any node: its program loses all its locks when its time is over. False: too much is under way.</summary>
+    /// <summary>Revokes a session on any node at an operator's request. Its client loses all locks when its lease expires. Returns false if too many operations are in flight.</summary>
     public bool RevokeLocks(Instant now, SessionId session, INodeEffects effects)
     {
         Begin(now, effects);
@@ -102,7 +102,7 @@ public sealed partial class MembershipNode
         return isTaken;
     }
 
-    /// <summary>A session gives a lock back, or waits no longer.</summary>
+    /// <summary>Releases a held lock or cancels a pending request.</summary>
     public void ReleaseLock(Instant now, uint session, ulong request, INodeEffects effects)
     {
         Begin(now, effects);
@@ -110,11 +110,11 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>A session is over, and its program acts on nothing any more.</summary>
-    /// <param name="now">The present.</param>
-    /// <param name="session">Which.</param>
-    /// <param name="effects">Gets what follows.</param>
-    /// <param name="isLost">The program did not end it: it may have been about to write.</param>
+    /// <summary>Closes a lock session whose client no longer uses any of its locks.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="session">The session number.</param>
+    /// <param name="effects">The receiver of the resulting effects.</param>
+    /// <param name="isLost">True if the client did not close the session itself, so it may have been interrupted before a write.</param>
     public void CloseLocks(Instant now, uint session, INodeEffects effects, bool isLost = false)
     {
         Begin(now, effects);

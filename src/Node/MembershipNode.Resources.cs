@@ -4,19 +4,19 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <content>Resources: what operators say of them, and what the keeper of this machine does for them.</content>
+/// <content>Resource inputs: operator commands, and status reports from the local keeper (the privileged resource executor).</content>
 public sealed partial class MembershipNode
 {
-    /// <summary>The resources as this node knows them.</summary>
+    /// <summary>This node's current view of all resources.</summary>
     public FailoverState Resources => _resources.Failover.State;
 
-    /// <summary>To ask what a failure would take away; null while this node's view decides nothing, or there is nothing to lose.</summary>
+    /// <summary>Predicts the effect of a failure on the resources. Null if this node's view cannot make decisions or no resource is at stake.</summary>
     public Forecast? Forecast => _resources.Failover.Forecast;
 
-    /// <summary>The table of resources with its place in the order, for reading only.</summary>
+    /// <summary>The replication state of the resource table, including its log position. Callers must only read from it.</summary>
     public ReplicationNode Replication => _resources.Replication;
 
-    /// <summary>An operator's word about resources. Returns its number, which <see cref="INodeObserver.OperationDone"/> names once nobody can go on without it; 0: too many are under way.</summary>
+    /// <summary>Submits an operator command for resources and returns its number, or 0 if too many are in flight. <see cref="INodeObserver.OperationDone"/> reports the number once the command is committed.</summary>
     public ulong Operate(Instant now, Operation operation, INodeEffects effects)
     {
         Begin(now, effects);
@@ -25,10 +25,10 @@ public sealed partial class MembershipNode
         return number;
     }
 
-    /// <summary>Who asked for an operation has given it up: it has no effect later. One that is being ordered at this moment may still have it.</summary>
+    /// <summary>Cancels a pending operation so that it cannot take effect later. An operation that is currently being ordered may still take effect.</summary>
     public void Withdraw(ulong number) => _resources.Withdraw(number);
 
-    /// <summary>The keeper of this machine answers, and has this. Null: it has not answered for so long that nothing can be left to it.</summary>
+    /// <summary>Reports the resources that the local keeper holds. Null means that the keeper has been unresponsive for too long to be given resources.</summary>
     public void OnKeeper(Instant now, IReadOnlyList<HeldResource>? held, INodeEffects effects)
     {
         Begin(now, effects);
@@ -37,13 +37,13 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>The connection to the keeper is over, and orders that are on their way to it are lost. No others are given until <see cref="OnKeeper"/> says what it has.</summary>
+    /// <summary>Reports that the connection to the keeper closed and commands in flight were lost. No further commands are issued until <see cref="OnKeeper"/> is called.</summary>
     public void OnKeeperLost() => _resources.Failover.OnKeeperLost();
 
-    /// <summary>Resources that the keeper of this machine should look for.</summary>
+    /// <summary>The resources for which the local keeper should check whether an unmanaged instance is running.</summary>
     public IReadOnlyList<ResourceSpec> SoughtResources => _resources.Failover.Sought;
 
-    /// <summary>These resources run on this machine, and no others, though the keeper does not have them.</summary>
+    /// <summary>Reports the complete set of resources that are running on this node outside the keeper's control.</summary>
     public void OnSeen(Instant now, IReadOnlyList<string> names, INodeEffects effects)
     {
         Begin(now, effects);
@@ -51,7 +51,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>These probes of resources fail on this machine now, and no others.</summary>
+    /// <summary>Reports the complete set of resource probes that currently fail on this node.</summary>
     public void OnProbes(Instant now, IReadOnlyList<string> failed, INodeEffects effects)
     {
         Begin(now, effects);
@@ -59,7 +59,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>This node is about to leave: its resources go elsewhere first. They have when <see cref="HasGivenBack"/>; then <see cref="Leave"/>.</summary>
+    /// <summary>Moves this node's resources to other nodes before a shutdown. Call <see cref="Leave"/> once <see cref="HasGivenBack"/> is true.</summary>
     public void ReleaseResources(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -67,14 +67,14 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>No resource is left on this machine but what an operator holds.</summary>
+    /// <summary>True if the only resources left on this node are those that an operator has put on hold.</summary>
     public bool HasGivenBack => _resources.Failover.HasGivenBack;
 
-    /// <summary>Something on this machine must never run twice: it would wait for this node, if no daemon came back.</summary>
+    /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
     public bool HoldsExclusive => _resources.Failover.HoldsExclusive;
 
-    /// <summary>This daemon ends, and the next one goes on with the resources. When <see cref="AreResourcesKept"/> their lease may last so long from before this call; then <see cref="Leave"/>. False: the others would not wait.</summary>
-    /// <param name="time">Until the next one is there; null: without end.</param>
+    /// <summary>Announces a daemon restart during which the resources keep running. Once <see cref="AreResourcesKept"/> is true, extend their lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not wait.</summary>
+    /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
     {
         Begin(now, effects);
@@ -83,10 +83,10 @@ public sealed partial class MembershipNode
         return isSaid;
     }
 
-    /// <summary>Nobody else starts what this node has.</summary>
+    /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
     public bool AreResourcesKept => _resources.Failover.IsAwayKnown;
 
-    /// <summary>The keeper is to end for good: what it has goes elsewhere, stopped by it still.</summary>
+    /// <summary>Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.</summary>
     public void OnKeeperLeaves(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -94,10 +94,10 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>No resource is left on this machine.</summary>
+    /// <summary>True if no resource is left on this node.</summary>
     public bool HoldsNothing => _resources.Failover.HoldsNothing;
 
-    /// <summary>The keeper has a resource running.</summary>
+    /// <summary>Reports that the keeper has started a resource.</summary>
     public void OnResourceStarted(Instant now, string name, ulong startNumber, INodeEffects effects)
     {
         Begin(now, effects);
@@ -105,7 +105,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>The keeper has a resource, and it does not simply run.</summary>
+    /// <summary>Reports that a resource held by the keeper is not running normally.</summary>
     public void OnResourceTroubled(Instant now, Operation.Troubled troubled, INodeEffects effects)
     {
         Begin(now, effects);
@@ -113,7 +113,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>What a resource lacked on this machine, a cable or a disk, is there again.</summary>
+    /// <summary>Reports that a missing prerequisite of a resource, such as a network link or a disk, is available again on this node.</summary>
     public void OnResourcePossible(Instant now, string name, INodeEffects effects)
     {
         Begin(now, effects);
@@ -121,7 +121,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>Nothing of a resource is left on this machine.</summary>
+    /// <summary>Reports that a resource has stopped completely on this node.</summary>
     public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
     {
         Begin(now, effects);
@@ -129,7 +129,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>This node's file says this of the power of machines.</summary>
+    /// <summary>Supplies the fencing configuration from this node's configuration file.</summary>
     public void OnPowerPlan(Instant now, PowerPlan plan, INodeEffects effects)
     {
         Begin(now, effects);
@@ -137,7 +137,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>The answer to <see cref="INodeObserver.Power"/>: from the keeper, or for one that does not answer.</summary>
+    /// <summary>Reports the result of <see cref="INodeObserver.Power"/>. It comes from the keeper, or from the host if the keeper does not respond.</summary>
     public void OnPower(Instant now, ulong number, PowerAnswer answer, string reason, INodeEffects effects)
     {
         Begin(now, effects);
@@ -145,7 +145,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>An operator had the devices of a machine asked, and this is what they said.</summary>
+    /// <summary>Reports the response of a node's fence devices to a request that an operator made.</summary>
     public void OnPowerSaid(Instant now, NodeId node, PowerAnswer answer, string reason, INodeEffects effects)
     {
         Begin(now, effects);
@@ -153,7 +153,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>A watchdog resets this machine so long after its last feed; zero: none that counts. Said before <see cref="OnKeeper"/>, and before it is disarmed.</summary>
+    /// <summary>Reports the local watchdog's timeout, or zero if there is no usable watchdog. Call this before <see cref="OnKeeper"/> and before disarming the watchdog.</summary>
     public void OnWatchdog(Instant now, TimeSpan time, INodeEffects effects)
     {
         Begin(now, effects);
@@ -161,7 +161,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>A program of this host has waited for long for a lock that only a missing node may have, which can act alone; or none does any more.</summary>
+    /// <summary>Reports whether any local client has waited a long time for a lock that only an absent node, able to be quorate alone, could hold.</summary>
     public void OnLocksWait(Instant now, bool areWaiting, INodeEffects effects)
     {
         Begin(now, effects);
@@ -169,7 +169,7 @@ public sealed partial class MembershipNode
         End();
     }
 
-    /// <summary>A record handed out by <see cref="INodeEffects.PersistTables"/> is durable.</summary>
+    /// <summary>Reports that a record from <see cref="INodeEffects.PersistTables"/> is durable.</summary>
     public void OnTablesPersisted(Instant now, TableRecord record, INodeEffects effects)
     {
         Begin(now, effects);

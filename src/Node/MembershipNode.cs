@@ -8,39 +8,39 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Everything a node needs to begin: settings and what the host drew or read.</summary>
-/// <param name="Links">Settings of the links.</param>
-/// <param name="Totem">Settings of the ring.</param>
-/// <param name="Quorum">Settings of quorum; valid ones.</param>
-/// <param name="QuorumRecord">What <see cref="INodeEffects.PersistQuorum"/> last made durable in an earlier start; null on the first.</param>
-/// <param name="Groups">Limits of process groups.</param>
-/// <param name="Boot">128 random bits of this start.</param>
-/// <param name="RingSequence">Highest ring sequence that an earlier start may have used (the newest valid reservation).</param>
-/// <param name="ReservedUpTo">Ring sequences up to this one are already durable for this start.</param>
-/// <param name="Seed">Seed of the node's one random source.</param>
+/// <summary>The startup inputs of a node: settings, persisted state and random values supplied by the host.</summary>
+/// <param name="Links">The link layer settings.</param>
+/// <param name="Totem">The ring settings.</param>
+/// <param name="Quorum">The quorum settings, already validated.</param>
+/// <param name="QuorumRecord">The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistQuorum"/>, or null on the first start.</param>
+/// <param name="Groups">The process group limits.</param>
+/// <param name="Boot">The random 128-bit id of this incarnation.</param>
+/// <param name="RingSequence">The highest ring sequence number that an earlier incarnation may have used: the latest valid reservation.</param>
+/// <param name="ReservedUpTo">The highest ring sequence number already durably reserved for this incarnation.</param>
+/// <param name="Seed">The seed of the node's only random number generator.</param>
 public sealed record NodeStart(
     LinkOptions Links, TotemOptions Totem, QuorumOptions Quorum, QuorumRecord? QuorumRecord, CpgOptions Groups, BootId Boot, ulong RingSequence, ulong ReservedUpTo, int Seed)
 {
-    /// <summary>All that this node's file says for every node; quorum keeps it with who counts.</summary>
+    /// <summary>The cluster-wide part of this node's configuration file. Quorum stores it with the voter set.</summary>
     public string ConfigurationText { get; init; } = "";
 
-    /// <summary>Resources of this node's file.</summary>
+    /// <summary>The resources defined in this node's configuration file.</summary>
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
-    /// <summary>Large tables reach a member that needs them in pieces of about this length.</summary>
+    /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
     public int PieceBytes { get; init; } = 60_000;
 
-    /// <summary>What programs of this node have said about locks, and is not ordered yet, may be so much.</summary>
+    /// <summary>The maximum number of lock operations from local clients that may be waiting to be ordered.</summary>
     public int LockOperationsMax { get; init; } = 65536;
 
-    /// <summary>Gets all that this node decides about votes and resources, and from what; null: nobody wants it.</summary>
+    /// <summary>The log that records this node's quorum and resource decisions with their inputs, or null to record nothing.</summary>
     public DecisionLog? Decisions { get; init; }
 
-    /// <summary>What <see cref="INodeEffects.PersistTables"/> last made durable in an earlier start; null on the first.</summary>
+    /// <summary>The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistTables"/>, or null on the first start.</summary>
     public TableRecord? Tables { get; init; }
 }
 
-/// <summary>One node's whole stack behind three kinds of input: a datagram, a tick, a command. Decides everything, touches nothing.</summary>
+/// <summary>The complete protocol stack of one node, as a deterministic state machine without I/O. Its inputs are datagrams, ticks and commands.</summary>
 /// <remarks>Single-threaded; the daemon, the simulator and the replayer run this same type.</remarks>
 public sealed partial class MembershipNode : IDisposable
 {
@@ -65,7 +65,7 @@ public sealed partial class MembershipNode : IDisposable
         _totem = new TotemNode(start.Totem, start.Boot.Short, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
         _quorum = new QuorumNode(TimedAs(start.Quorum, start.Totem), start.Boot.Short, start.QuorumRecord, start.ConfigurationText);
 
-        // Groups must not give the ring what it refuses: a control message of theirs has no other way.
+        // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, KnowsRules = start.Quorum.KnowsRules };
         _resources = new ResourceReplica(tables, start.Boot.Short, start.Resources, start.Tables, start.Decisions);
@@ -75,7 +75,7 @@ public sealed partial class MembershipNode : IDisposable
         SetStalls(start.Totem.LinkDown);
     }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
     public Instant NextDeadline
     {
         get
@@ -89,31 +89,31 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The state of the ring protocol.</summary>
     public TotemState State => _totem.State;
 
-    /// <summary>The regular view in force; null before the first.</summary>
+    /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _totem.View;
 
-    /// <summary>The verdict about quorum in force.</summary>
+    /// <summary>The current quorum state.</summary>
     public QuorumState Quorum => _quorum.State;
 
-    /// <summary>What that verdict follows from.</summary>
+    /// <summary>The inputs from which the current quorum state was computed.</summary>
     public QuorumQuestion QuorumQuestion => _quorum.Question;
 
-    /// <summary>What is in force for the whole cluster, and what its members' files say.</summary>
+    /// <summary>The active cluster configuration and the state of the members' configuration files.</summary>
     public ClusterConfigurationState Configuration => _quorum.Configuration;
 
-    /// <summary>The nodes that the host has to give this one by <see cref="Reconfigure"/>, ascending: those of the configuration, and those that are in the ring now.</summary>
+    /// <summary>The nodes that the host must pass to <see cref="Reconfigure"/>, in ascending order: the configured nodes and the current ring members.</summary>
     public IReadOnlyList<NodeId> NodesWanted => [.. Configuration.Nodes.Union(_totem.NodesNeeded).Order()];
 
-    /// <summary>The process groups, for reading only.</summary>
+    /// <summary>The process groups. Callers must only read from them.</summary>
     public CpgNode Groups => _groups;
 
-    /// <summary>Bytes waiting for the token.</summary>
+    /// <summary>The number of bytes waiting for the token in the send queue.</summary>
     public int QueuedBytes => _totem.QueuedBytes;
 
-    /// <summary>Messages waiting for the token.</summary>
+    /// <summary>The number of messages waiting for the token in the send queue.</summary>
     public int QueuedMessages => _totem.QueuedMessages;
 
-    /// <summary>The links, for status only.</summary>
+    /// <summary>The link layer, exposed only for status queries.</summary>
     public LinkLayer Links => _links;
 
     /// <summary>The reachable nodes, by their positions in the host's latest configuration, which the links may not have adopted yet.</summary>
@@ -123,19 +123,19 @@ public sealed partial class MembershipNode : IDisposable
     public IReadOnlyList<PeerStatus> DescribePeers(Instant now) =>
         [.. _links.Describe(now).Select(peer => peer with { Hears = _wiring.ForHost(peer.Hears) })];
 
-    /// <summary>Messages of quorum that broke the format since the start. Anything but zero: another node runs an incompatible version, or a defect.</summary>
+    /// <summary>The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.</summary>
     public long QuorumMalformed => _quorum.Malformed;
 
-    /// <summary>No ring sequence above this one was used, or seen.</summary>
+    /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
     public ulong HighestSequence => _totem.HighestSequence;
 
-    /// <summary>What this node was fed with last.</summary>
+    /// <summary>The most recent input that this node processed.</summary>
     public NodeInput LastInput => new(_lastInput, _lastCall, _wiring.Brought);
 
     /// <summary>Counters of the ring, for status and metrics.</summary>
     public TotemCounters Counters => _totem.Counters;
 
-    /// <summary>Begins: hellos go out, the first ring is gathered.</summary>
+    /// <summary>Starts the node: sends hellos to all peers and begins forming the first ring.</summary>
     public void Start(Instant now, INodeEffects effects)
     {
         _lastInput = now;
@@ -147,7 +147,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>A datagram from the network. <paramref name="source"/>: configured owner of the source address on that link, or null.</summary>
+    /// <summary>Handles a received datagram. <paramref name="source"/> is the node configured with the datagram's source address on that link, or null if there is none.</summary>
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, INodeEffects effects)
     {
         Begin(now, effects);
@@ -156,7 +156,7 @@ public sealed partial class MembershipNode : IDisposable
         _wiring.DrainEvidence();
     }
 
-    /// <summary>All datagrams at hand have been fed: queued sends go out, deliveries are complete. Called once per receive batch.</summary>
+    /// <summary>Ends a receive batch: flushes queued sends and completes deliveries. Call this once after each batch of datagrams.</summary>
     public void OnBatchEnd(Instant now, INodeEffects effects)
     {
         _isDiscarding = false;
@@ -164,7 +164,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>A deadline came. Early or repeated calls do nothing.</summary>
+    /// <summary>Runs the timers that are due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -177,21 +177,21 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>A message of the raw ring to be ordered. On Accepted it will be delivered here too, or <see cref="INodeObserver.Failed"/> is called.</summary>
+    /// <summary>Submits a raw ring message. An accepted message is either delivered on this node too, or reported through <see cref="INodeObserver.Failed"/>.</summary>
     public SubmitResult Submit(Instant now, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.Begin(now, effects);
         return _wiring.Submit([], payload, level, ServiceId.Raw);
     }
 
-    /// <summary>A message to a group of one of this node's memberships. On Accepted it comes back by <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupDropped"/> or <see cref="INodeObserver.Failed"/>. <see cref="OnSubmitted"/> follows a batch.</summary>
+    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupDropped"/> or <see cref="INodeObserver.Failed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
     public SendResult SendToGroup(Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.Begin(now, effects);
         return _groups.Send(slot, payload, level, _wiring);
     }
 
-    /// <summary>A session of this host asks to join a group; see <see cref="CpgNode.Join"/>. A node that holds the token reports the change before it answers.</summary>
+    /// <summary>Joins a local session to a group; see <see cref="CpgNode.Join"/>. If this node holds the token, the change is reported before the method returns.</summary>
     public JoinResult JoinGroup(Instant now, uint session, uint pid, string group, INodeEffects effects)
     {
         Begin(now, effects);
@@ -200,7 +200,7 @@ public sealed partial class MembershipNode : IDisposable
         return result;
     }
 
-    /// <summary>A membership asks to leave its group; see <see cref="CpgNode.Leave"/>.</summary>
+    /// <summary>Removes a local membership from its group; see <see cref="CpgNode.Leave"/>.</summary>
     public GroupStatus LeaveGroup(Instant now, uint slot, INodeEffects effects)
     {
         Begin(now, effects);
@@ -209,7 +209,7 @@ public sealed partial class MembershipNode : IDisposable
         return status;
     }
 
-    /// <summary>A session of this host is gone; see <see cref="CpgNode.EndSession"/>.</summary>
+    /// <summary>Removes a closed local session from all its groups; see <see cref="CpgNode.EndSession"/>.</summary>
     public void EndSession(Instant now, uint session, INodeEffects effects)
     {
         Begin(now, effects);
@@ -217,13 +217,13 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Reports the messages of a group although nobody here may be in it; see <see cref="CpgNode.Watch"/>.</summary>
+    /// <summary>Reports a group's messages even if the group has no local member; see <see cref="CpgNode.Watch"/>.</summary>
     public void WatchGroup(string group) => _groups.Watch(group);
 
-    /// <summary>Ends one <see cref="WatchGroup"/>.</summary>
+    /// <summary>Cancels one call to <see cref="WatchGroup"/>.</summary>
     public void UnwatchGroup(string group) => _groups.Unwatch(group);
 
-    /// <summary>An operator's change of votes or expected votes; ends in <see cref="INodeObserver.QuorumChangeDone"/>, maybe at once.</summary>
+    /// <summary>Requests an operator's change of votes or expected votes. <see cref="INodeObserver.QuorumChangeDone"/> reports the outcome, possibly before this method returns.</summary>
     public void ChangeQuorum(Instant now, QuorumChange change, ulong tag, INodeEffects effects)
     {
         Begin(now, effects);
@@ -231,12 +231,12 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>This node's file was read again. What it says comes into force when all members say the same; see <see cref="INodeObserver.ConfigurationChanged"/>.</summary>
-    /// <param name="now">The present.</param>
-    /// <param name="file">What it says; null where it has mistakes.</param>
-    /// <param name="problem">The first mistake; empty without one.</param>
-    /// <param name="resources">Of the file; null where it has mistakes.</param>
-    /// <param name="effects">Gets what follows.</param>
+    /// <summary>Supplies this node's reloaded configuration file. It becomes active once all members have the same configuration; see <see cref="INodeObserver.ConfigurationChanged"/>.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="file">The voter set and settings from the file, or null if the file has errors.</param>
+    /// <param name="problem">The first error in the file, or an empty string if there is none.</param>
+    /// <param name="resources">The resources from the file, or null if the file has errors.</param>
+    /// <param name="effects">The receiver of the resulting effects.</param>
     public void OnFileRead(Instant now, Electorate? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects)
     {
         Begin(now, effects);
@@ -245,7 +245,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Every member of the view, this node included, is to read its file again: <see cref="INodeObserver.ReadFile"/> at each.</summary>
+    /// <summary>Asks every member of the view, including this node, to reload its configuration file. Each gets a call to <see cref="INodeObserver.ReadFile"/>.</summary>
     public void AskToRead(Instant now, ulong request, INodeEffects effects)
     {
         Begin(now, effects);
@@ -253,8 +253,8 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Tells every member's host what this one notices: <see cref="INodeObserver.Reported"/>. It replaces what has not gone out yet; whoever comes later has to be told anew.</summary>
-    /// <returns>False: not now, because the ring is being formed, or a member would take it for a message of a client: those that know no rules do.</returns>
+    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.Reported"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
+    /// <returns>False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for a client message.</returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
         if (_totem.State != TotemState.Operational || _quorum.State is not { RulesNumber: > 0, IsSynchronizing: false, Outdated.Count: 0 }) return false;
@@ -264,7 +264,7 @@ public sealed partial class MembershipNode : IDisposable
         return true;
     }
 
-    /// <summary>A record handed out by <see cref="INodeEffects.PersistQuorum"/> is durable.</summary>
+    /// <summary>Reports that a record from <see cref="INodeEffects.PersistQuorum"/> is durable.</summary>
     public void OnQuorumPersisted(Instant now, QuorumRecord record, INodeEffects effects)
     {
         Begin(now, effects);
@@ -272,7 +272,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>What the witness says to this node; null: the session with it, or its lease, is gone.</summary>
+    /// <summary>Handles a response from the witness. Null means that the session with the witness, or its lease, has ended.</summary>
     public void OnWitness(Instant now, WitnessAnswer? answer, INodeEffects effects)
     {
         Begin(now, effects);
@@ -280,7 +280,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>The newest number of terms that the witness has on its disk; told again in each view.</summary>
+    /// <summary>Reports the latest voting configuration number that the witness has persisted. The number is reported again in each view.</summary>
     public void OnWitnessTerms(Instant now, ulong number, INodeEffects effects)
     {
         Begin(now, effects);
@@ -288,7 +288,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>All submits at hand have been fed: a held token may be used now.</summary>
+    /// <summary>Ends a batch of submitted messages. If this node holds the token, it may send them immediately.</summary>
     public void OnSubmitted(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -296,7 +296,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Unauthenticated evidence from the host (port unreachable, closed tripwire).</summary>
+    /// <summary>Handles an unauthenticated sign that a peer has crashed: ICMP port unreachable or a closed tripwire connection.</summary>
     public void OnHint(Instant now, NodeId peer, LinkHint hint, INodeEffects effects)
     {
         Begin(now, effects);
@@ -305,8 +305,8 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Seals and opens with other keys from now on; sessions stay. Exactly one of <paramref name="keys"/> is active.</summary>
-    /// <exception cref="ArgumentException">The keys make no key ring; nothing has changed.</exception>
+    /// <summary>Replaces the cluster keys and keeps the link sessions. Exactly one of <paramref name="keys"/> must be active.</summary>
+    /// <exception cref="ArgumentException">The keys do not form a valid key ring. Nothing has changed.</exception>
     public void ReplaceKeys(Instant now, IReadOnlyList<ClusterKey> keys, INodeEffects effects)
     {
         Begin(now, effects);
@@ -315,11 +315,11 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Goes on with other nodes and times; the nodes must include every member of the view in force and of a ring that is being formed.</summary>
-    /// <remarks>It happens at once, or where some members are just installing a ring, a few rotations of the token later. Every set of nodes that this call and later ones ask the host
-    /// to send to is by the new nodes: the host has them before it calls.</remarks>
-    /// <exception cref="ArgumentException">The times are not positive, or the nodes lack this one.</exception>
-    /// <exception cref="InvariantBrokenException">The nodes lack a member.</exception>
+    /// <summary>Applies a new node list and new timeouts. The list must include every member of the current view and of any ring that is forming.</summary>
+    /// <remarks>The change applies immediately, or a few token rotations later if some members are still installing a ring. From this call on, every node set
+    /// passed to the host refers to the new node table, so the host must switch to that table before calling.</remarks>
+    /// <exception cref="ArgumentException">A timeout is not positive, or the node list lacks this node.</exception>
+    /// <exception cref="InvariantBrokenException">The node list lacks a current member.</exception>
     public void Reconfigure(Instant now, LinkOptions links, TotemOptions totem, INodeEffects effects)
     {
         _wiring.Reconfigure(links, totem);
@@ -328,7 +328,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>The reservation asked for by <see cref="INodeEffects.Reserve"/> is durable.</summary>
+    /// <summary>Reports that the reservation requested by <see cref="INodeEffects.Reserve"/> is durable.</summary>
     public void OnReserved(Instant now, ulong upTo, INodeEffects effects)
     {
         Begin(now, effects);
@@ -336,7 +336,7 @@ public sealed partial class MembershipNode : IDisposable
         End();
     }
 
-    /// <summary>Leave cleanly: what is queued is ordered first (for at most the token timeout), then the others are told; ends with <see cref="INodeEffects.Left"/>.</summary>
+    /// <summary>Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls <see cref="INodeEffects.Left"/>.</summary>
     public void Leave(Instant now, INodeEffects effects)
     {
         Begin(now, effects);
@@ -355,7 +355,7 @@ public sealed partial class MembershipNode : IDisposable
 
     private static Instant Earlier(Instant left, Instant right) => left < right ? left : right;
 
-    /// <summary>Leases are made of the ring's times. A host whose file may differ from what is in force says them itself.</summary>
+    /// <summary>Derives the quorum lease timing from the ring's timeouts, unless the host has set it. A host sets it when its file may differ from the active configuration.</summary>
     private static QuorumOptions TimedAs(QuorumOptions quorum, TotemOptions totem) =>
         quorum.LinkDown > TimeSpan.Zero ? quorum : quorum with { Lease = totem.Token + totem.Consensus, LinkDown = totem.LinkDown };
 
@@ -369,7 +369,7 @@ public sealed partial class MembershipNode : IDisposable
         _expected = NextDeadline;
     }
 
-    /// <summary>Begins an input. A deadline that passed long ago says that this node slept. What the links knew before is void; after a long sleep all is.</summary>
+    /// <summary>Starts processing an input and detects a local stall from a missed deadline. A short stall resets link failure detection. A long stall also discards received datagrams and makes the node rejoin the ring.</summary>
     private void Begin(Instant now, INodeEffects effects, [CallerMemberName] string call = "")
     {
         _wiring.Begin(now, effects);

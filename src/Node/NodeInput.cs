@@ -2,31 +2,31 @@ using Membership.Links;
 
 namespace Membership.Node;
 
-/// <summary>Beside packets of the ring itself: for whom something came in the order while an input was worked on.</summary>
+/// <summary>The kinds of ordered deliveries that occurred while one input was processed. The ring's own protocol packets do not count.</summary>
 [Flags]
 public enum Brought
 {
-    /// <summary>For nobody.</summary>
+    /// <summary>Nothing was delivered.</summary>
     Nothing = 0,
 
-    /// <summary>Reports and changes of quorum.</summary>
+    /// <summary>Quorum reports or quorum changes were delivered.</summary>
     Quorum = 1,
 
-    /// <summary>Messages and changes of process groups.</summary>
+    /// <summary>Process group messages or membership changes were delivered.</summary>
     Groups = 2,
 
-    /// <summary>Operations on resources.</summary>
+    /// <summary>Resource operations were delivered.</summary>
     Resources = 4,
 
-    /// <summary>Operations on locks.</summary>
+    /// <summary>Lock operations were delivered.</summary>
     Locks = 8,
 
-    /// <summary>A view.</summary>
+    /// <summary>A view was delivered.</summary>
     View = 16,
 }
 
-/// <summary>What a node was fed with, for hosts that measure how long it worked on that.</summary>
-/// <param name="At">The time that came with it.</param>
-/// <param name="Call">The method of <see cref="MembershipNode"/>.</param>
-/// <param name="Brought">What it brought.</param>
+/// <summary>Describes one input of a node, for hosts that measure processing time.</summary>
+/// <param name="At">The time that was passed with the input.</param>
+/// <param name="Call">The name of the <see cref="MembershipNode"/> method that was called.</param>
+/// <param name="Brought">The kinds of deliveries that the input caused.</param>
 public readonly record struct NodeInput(Instant At, string Call, Brought Brought);

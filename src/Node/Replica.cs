@@ -5,22 +5,22 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Tables that all members keep the same, with what keeps them so. What the ring and quorum tell reaches each replica by the same calls, so a new replicated table is one more of these.</summary>
+/// <summary>The base class that connects a replicated table to the ring and to quorum. All replicas receive the same calls, so a new replicated table needs only a new subclass.</summary>
 internal abstract class Replica : IReplicationEffects
 {
-    /// <summary>First byte of this replica's messages; the kinds from there to the next replica's first are its own.</summary>
+    /// <summary>The lowest message kind (first byte) of this replica. It owns all kinds below the next replica's first kind.</summary>
     public abstract byte FirstKind { get; }
 
-    /// <summary>As what its messages count.</summary>
+    /// <summary>The category under which this replica's messages are counted in <see cref="NodeInput"/>.</summary>
     public abstract Brought Brings { get; }
 
-    /// <summary>What keeps the tables the same on all members.</summary>
+    /// <summary>The replication protocol instance for this replica's tables.</summary>
     public abstract ReplicationNode Replication { get; }
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public abstract Instant NextDeadline { get; }
 
-    /// <summary>The way to the ring and to the host.</summary>
+    /// <summary>The connection to the ring and to the host.</summary>
     protected Wiring Wiring { get; private set; } = null!;   // set by Start before any other call
 
     public void Start(Instant now, Wiring wiring)
@@ -29,7 +29,7 @@ internal abstract class Replica : IReplicationEffects
         Replication.Start(now);
     }
 
-    /// <summary>Begins an input, before anything else learns of it.</summary>
+    /// <summary>Called at the start of each input, before the input is processed.</summary>
     public virtual void Begin(Instant now)
     {
     }
@@ -44,14 +44,14 @@ internal abstract class Replica : IReplicationEffects
 
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) => Replication.OnMessage(now, delivery, payload, this);
 
-    /// <summary>Ends the input that began at <paramref name="now"/>.</summary>
+    /// <summary>Completes pending work at the end of the input that began at <paramref name="now"/>.</summary>
     public virtual void Settle(Instant now) => Replication.Settle(this);
 
     public abstract void Persist(TableRecord record);
 
     public abstract void OperationDone(ulong number, Place place);
 
-    /// <summary>What nodes hold depends on the token from now on: it must not rest for long.</summary>
+    /// <summary>Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.</summary>
     public virtual void LeaseRenewed(Instant until) => Wiring.HasLeases();
 
     void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits) => Wiring.SubmitSafe(payload, whoWaits);

@@ -4,16 +4,16 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <summary>The resources of a node with what keeps them the same on all nodes.</summary>
+/// <summary>This node's replica of the resource table.</summary>
 internal sealed class ResourceReplica : Replica, IFailoverEffects
 {
     private readonly DecisionLog? _log;
 
-    /// <param name="options">Of this node's tables.</param>
-    /// <param name="boot">Short boot id of this start.</param>
-    /// <param name="resources">Of this node's file.</param>
-    /// <param name="record">What an earlier start made durable; null on the first.</param>
-    /// <param name="log">Keeps what is decided, and from what; null: nobody wants it.</param>
+    /// <param name="options">The replication settings.</param>
+    /// <param name="boot">The short id of this incarnation.</param>
+    /// <param name="resources">The resources defined in this node's configuration file.</param>
+    /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
+    /// <param name="log">The log that records decisions with their inputs, or null to record nothing.</param>
     public ResourceReplica(ReplicationOptions options, ulong boot, IReadOnlyList<ResourceSpec> resources, TableRecord? record, DecisionLog? log)
     {
         (Failover, _log) = (new FailoverNode(options.Self, resources), log);
@@ -36,7 +36,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
         if (_log is not null) _log.Now = now;
     }
 
-    /// <summary>This node's file was read again, and has these resources.</summary>
+    /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnFileRead(IReadOnlyList<ResourceSpec> resources)
     {
         _log?.Read(resources);
@@ -56,7 +56,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
         if (Replication.IsStored) Failover.OnStored(this);
     }
 
-    /// <summary>Changes the table as an operator says; returns the operation's number, or 0: too many are under way.</summary>
+    /// <summary>Submits an operator command and returns its operation number, or 0 if too many operations are in flight.</summary>
     public ulong Submit(Operation operation)
     {
         var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
@@ -64,7 +64,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
         return number;
     }
 
-    /// <summary>Who asked for it has given it up.</summary>
+    /// <summary>Cancels a pending operation that its requester has abandoned.</summary>
     public void Withdraw(ulong number)
     {
         Replication.Withdraw(number);

@@ -1,17 +1,17 @@
 namespace Membership.Node;
 
-/// <summary>Which layer a message of the ring is for.</summary>
+/// <summary>The ids that route each ring message to its layer.</summary>
 public static class ServiceId
 {
-    /// <summary>The raw ring of tools and tests.</summary>
+    /// <summary>Raw ring messages, used by tools and tests.</summary>
     public const byte Raw = 0;
 
-    /// <summary>Reports and changes of quorum.</summary>
+    /// <summary>Quorum reports and quorum changes. Replication shares this service.</summary>
     public const byte Quorum = 1;
 
     /// <summary>Process groups.</summary>
     public const byte Groups = 2;
 
-    /// <summary>What members tell each other of the problems that they notice; the host's.</summary>
+    /// <summary>The problem reports that the members' hosts exchange.</summary>
     public const byte Reports = 3;
 }

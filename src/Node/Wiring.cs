@@ -7,12 +7,12 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Carries the effects of each layer to the next one, and the rest to the host. Frames go through at once; evidence waits for the end
-/// of the input that brought it, so that no layer is re-entered while it walks its own state.</summary>
+/// <summary>Routes each layer's effects to the other layers or to the host. Frames pass through immediately. Peer state changes are queued until the end
+/// of the input that caused them, so that no layer is re-entered while it iterates over its own state.</summary>
 internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, Replica[] replicas, NodeTable nodes, DecisionLog? decisions)
     : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
 {
-    /// <summary>While so much waits for the token, or what one visit of it takes, messages of programs wait with them: however much they send, what quorum, locks and resources have to say next is behind little more.</summary>
+    /// <summary>Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how long clients can delay quorum, lock and resource messages.</summary>
     public const int ProgramBytesMax = 1024 * 1024;
 
     private readonly Queue<(byte Service, DeliveryLevel Level, WhoWaits WhoWaits, byte[] Payload)> _control = new();
@@ -24,17 +24,17 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     private bool _beginsAnew;
     private NodeSet? _neighbours;
     private NodeTable _nodes = nodes;
-    private NodeTable _hostNodes = nodes; // ahead of _nodes while a reconfiguration waits
+    private NodeTable _hostNodes = nodes; // newer than _nodes while a reconfiguration is pending
     private NextSettings? _next;
 
     private sealed record NextSettings(LinkOptions Links, TotemOptions Totem);
 
     private readonly record struct Evidence(NodeId Peer, BootId Boot, PeerState State, PeerReason Reason, NodeSet? Row);
 
-    /// <summary>Control messages that the ring's queue has no room for. Of quorum those of one view at most; of groups one list and what sessions asked for.</summary>
+    /// <summary>The number of control messages waiting for space in the ring's send queue. It is bounded by one view's quorum messages, one join list and the sessions' group requests.</summary>
     public int WaitingControl => _control.Count;
 
-    /// <summary>What came in the order since this was last set to nothing.</summary>
+    /// <summary>The kinds of deliveries since this property was last reset.</summary>
     public Brought Brought { get; set; }
 
     public void Begin(Instant now, INodeEffects host)
@@ -43,7 +43,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         _host = host;
     }
 
-    /// <summary>The layers go on with these as soon as no member is between two rings. The host has the nodes already: what the layers say by their old ones is translated for it.</summary>
+    /// <summary>Schedules new settings, which the layers adopt once no member is between two rings. The host already uses the new node table, so node sets are translated for it until then.</summary>
     public void Reconfigure(LinkOptions nextLinks, TotemOptions nextTotem)
     {
         _hostNodes = nextTotem.Nodes;
@@ -70,7 +70,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         _ => fact,
     };
 
-    /// <summary>Feeds waiting evidence to the ring and the ring's wishes to the links, until neither has more.</summary>
+    /// <summary>Passes queued peer state changes to the ring, and the ring's queued requests to the link layer, until nothing is left.</summary>
     public void DrainEvidence()
     {
         while (true)
@@ -96,30 +96,30 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         }
     }
 
-    /// <summary>Submits of services above the ring, in their order: nothing overtakes control messages that the ring's queue had no room for.</summary>
+    /// <summary>Submits a client message. It is rejected while control messages are waiting for queue space, so that it cannot overtake them.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service)
     {
         FillQueue();
         return _control.Count > 0 || totem.QueuedBytes >= Math.Max(ProgramBytesMax, totem.VisitBytes) ? new SubmitResult(SubmitStatus.QueueFull, 0) : totem.Submit(header, payload, level, service);
     }
 
-    /// <summary>The host's, for the present input.</summary>
+    /// <summary>The host's observer for the current input.</summary>
     public INodeObserver Observer => _host.Observer;
 
-    /// <summary>For a replicated table: ordered safe, and always taken.</summary>
+    /// <summary>Queues a replication message for safe delivery. The message is never rejected.</summary>
     public void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody) => AddControl(ServiceId.Quorum, payload, DeliveryLevel.Safe, whoWaits);
 
-    /// <summary>For the host of each member. Said anew in each view, so that what waits in an earlier one is dropped.</summary>
+    /// <summary>Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their report in each view.</summary>
     public void SubmitReport(ReadOnlySpan<byte> payload)
     {
         DropControl(ServiceId.Reports);
         AddControl(ServiceId.Reports, payload);
     }
 
-    /// <summary>The token must not rest for long from now on.</summary>
+    /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
     public void HasLeases() => totem.HasLeases = true;
 
-    /// <summary>Eras and ring sequences rise together, so that what is durable for the one is so for the other.</summary>
+    /// <summary>Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across restarts.</summary>
     public void EraBegan(ulong era)
     {
         totem.OnSequence(era, this);
@@ -130,7 +130,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     public void PersistTables(TableRecord record) => _host.PersistTables(record);
 
-    /// <summary>Gives waiting control messages to the ring, and lets it use a held token for them.</summary>
+    /// <summary>Moves waiting control messages into the ring's send queue, and lets the ring send them if it holds the token.</summary>
     public void DrainControl()
     {
         while (_hasControl)
@@ -152,14 +152,14 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
                 ? totem.SubmitEssential(next.Payload, next.Level, next.Service, next.WhoWaits)
                 : totem.Submit(next.Payload, next.Level, next.Service, next.WhoWaits)).Status;
             if (status == SubmitStatus.QueueFull) return;
-            _control.Dequeue(); // a node that leaves has nothing more to say
+            _control.Dequeue(); // also dropped if rejected because the node is leaving
         }
     }
 
-    /// <summary>The messages of quorum and the reports that begin a view grow with the configuration, and must pass a small ring.message_max.</summary>
+    /// <summary>Returns true for quorum messages and state exchange reports. They grow with the configuration, so they are exempt from a small ring.message_max.</summary>
     /// <remarks>
-    /// An older member discards them above that limit and then waits, which is safe. Operations and pieces of tables keep the limit,
-    /// because a member that missed one would continue with a different table.
+    /// A member with an older release discards them above that limit and then waits, which is safe. Operations and snapshot chunks are not
+    /// exempt, because a member that missed one would continue with a diverged table.
     /// </remarks>
     private static bool IsEssential(byte service, byte[] payload) =>
         service == ServiceId.Quorum && (payload[0] < ReplicationOptions.ResourceKinds || ReplicationNode.IsReport(payload));
@@ -176,9 +176,9 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     }
 
     /// <summary>
-    /// Forgets what a service has not given to the ring yet. Quorum, and replication on the same service, name the ring of their view in each message and ignore those of other rings (I32: the verdict
-    /// is computed from what this ring ordered), so what waits when a regular view begins can have no effect any more; they say all of it anew in the
-    /// new view. Kept, it would pile up while views change and the token visits nobody.
+    /// Drops a service's messages that have not reached the ring's send queue. This is safe for quorum and replication at a regular view: their
+    /// messages carry the ring id of their view and are ignored on any other ring (I32), and both layers resend what is needed in the new view.
+    /// Without the drop, stale messages would accumulate during repeated view changes in which no token rotates.
     /// </summary>
     private void DropControl(byte service)
     {
@@ -248,7 +248,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         }
     }
 
-    /// <summary>Whose message this is; null: quorum's.</summary>
+    /// <summary>Returns the replica that owns a message, or null if the message belongs to quorum.</summary>
     private Replica? ReplicaOf(ReadOnlySpan<byte> payload)
     {
         Replica? owner = null;
@@ -327,7 +327,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     void ITotemEffects.Left()
     {
-        // The ring has told its members; the links tell everybody, so that nobody has to find out by silence.
+        // The ring has notified only its members. The link layer notifies all peers, so that none has to wait for a timeout.
         links.Leave(_now, this);
         _host.Left();
     }

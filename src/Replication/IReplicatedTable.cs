@@ -3,115 +3,115 @@ using Membership.Quorum;
 
 namespace Membership.Replication;
 
-/// <summary>Where in the history of a table something happened: the primary view, and what was ordered in it so far. Grows at all members alike.</summary>
-/// <param name="Era">Of the primary view; each later one has a higher number.</param>
-/// <param name="Step">Operations and other events since that view began.</param>
+/// <summary>A position in the history of a replicated table, like a Raft term and index. It advances identically on all members.</summary>
+/// <param name="Era">The epoch of the replicated state. Each later primary view has a higher era.</param>
+/// <param name="Step">The number of operations and other events applied in this era.</param>
 public readonly record struct Place(ulong Era, ulong Step)
 {
-    /// <summary>This is later than another one.</summary>
+    /// <summary>Returns true if this position is later than the other.</summary>
     public bool IsAfter(Place other) => Era > other.Era || (Era == other.Era && Step > other.Step);
 }
 
-/// <summary>A member of a primary view.</summary>
-/// <param name="Node">Who it is.</param>
-/// <param name="Boot">Short boot id of its start.</param>
-/// <param name="Local">What its table's <see cref="IReplicatedTable.WriteLocal"/> said at the beginning of the view.</param>
-/// <param name="Rules">Number of the rules for which it was written.</param>
+/// <summary>A member of a primary view, which is a quorate view whose state exchange has completed.</summary>
+/// <param name="Node">The member's node id.</param>
+/// <param name="Boot">The member's short incarnation id.</param>
+/// <param name="Local">The data that the member's <see cref="IReplicatedTable.WriteLocal"/> wrote at the start of the view.</param>
+/// <param name="Rules">The protocol version in which the local data is encoded.</param>
 public sealed record ReplicaMember(NodeId Node, ulong Boot, ReadOnlyMemory<byte> Local, uint Rules = 0)
 {
-    /// <summary>It comes with another state than the view begins with, or knows of a later view: what that state says of this member may be over, in a history that it does not know.</summary>
+    /// <summary>True if the member's state differs from the adopted state, or the member knows of an era later than its state. The adopted state's entries for this member may then have ended in a history that it does not include.</summary>
     public bool IsOutOfStep { get; init; }
 }
 
-/// <summary>State that is the same on all members of a primary view. <see cref="ReplicationNode"/> calls it in one order everywhere; it decides from its arguments and its state alone.</summary>
+/// <summary>A replicated state machine that is identical on all members of a primary view. <see cref="ReplicationNode"/> calls it in the same order on every member, and it must depend only on its arguments and its state.</summary>
 public interface IReplicatedTable
 {
-    /// <summary>There is nothing in it, and nothing to say. Where this is so of all tables of all members, nothing is sent for them.</summary>
+    /// <summary>True if the table is empty and has nothing to report. No replication messages are sent while this is true for all tables on all members.</summary>
     bool IsUnused { get; }
 
-    /// <summary>Absent nodes of which an operator vouches that nothing runs there.</summary>
+    /// <summary>The absent nodes that an operator has confirmed to be running nothing.</summary>
     IReadOnlyCollection<NodeId> ConfirmedDown { get; }
 
-    /// <summary>From here on, in one place of the order, the table decides by the rules of this number, and writes its operations for them. Called before each view, and again where the state was replaced.</summary>
+    /// <summary>Sets the protocol version with which the table makes decisions and encodes operations. All members switch at the same position in the total order. Called before each view and after the state has been replaced.</summary>
     void GoBy(uint rules)
     {
     }
 
-    /// <summary>What quorum says of this view, before the table begins with it and at each change. The same at all members where a view begins; later changes may reach them at different places of the order.</summary>
+    /// <summary>Supplies the quorum state before a view begins and after each change. It is identical on all members at the start of the view, but later changes may reach them at different log positions.</summary>
     void Judge(QuorumState verdict)
     {
     }
 
     /// <summary>
-    /// An operation of this node, as it is to be ordered now. It was written for another view, in which it was not ordered, or for other rules than this table goes by now.
+    /// Returns a pending local operation in the form in which it must be resent. The operation was written for an earlier view, which did not order it, or for another protocol version.
     /// </summary>
     byte[] Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => operation.ToArray();
 
-    /// <summary>An operation in its place of the order, also of a member that has gone since: others may have acted on it. One that makes no sense is ignored.</summary>
+    /// <summary>Applies an operation in total order and ignores it if it is malformed. It must be applied even if its sender has since left, because other nodes may have acted on it.</summary>
     void Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation);
 
-    /// <summary>A primary view begins; the state is the newest that any of its members had.</summary>
-    /// <param name="place">Where it begins.</param>
-    /// <param name="members">Ascending by node.</param>
-    /// <param name="isClear">Nobody outside holds anything; else <see cref="Cleared"/> follows, unless the view ends first.</param>
+    /// <summary>Starts a primary view. The table already holds the newest state that any member had.</summary>
+    /// <param name="place">The log position at which the view starts.</param>
+    /// <param name="members">The members, in ascending node order.</param>
+    /// <param name="isClear">True if no node outside the view can hold a lease. Otherwise <see cref="Cleared"/> follows, unless the view ends first.</param>
     void BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear);
 
-    /// <summary>From here on nobody outside the view holds anything.</summary>
+    /// <summary>Reports that all earlier leases have expired, so no node outside the view holds anything from this position on.</summary>
     void Cleared(Place place);
 
-    /// <summary>From here on a node outside the view holds something only if it is quorate by itself. <see cref="Cleared"/> may still follow.</summary>
+    /// <summary>Reports that earlier leases have expired except on absent nodes that can be quorate alone, which may keep running indefinitely. <see cref="Cleared"/> may still follow.</summary>
     void Parted(Place place)
     {
     }
 
-    /// <summary>The view breaks up: what is applied until the next one begins may be unknown to that one.</summary>
+    /// <summary>Reports a transitional view. Operations applied from now until the next view may be missing from the next primary view's state.</summary>
     void Suspend()
     {
     }
 
-    /// <summary>This node is in no primary view any more, or in none yet that knows its state.</summary>
+    /// <summary>Reports that this node has left its primary view, or that the next view has not yet exchanged state.</summary>
     void EndView();
 
-    /// <summary>Writes what this node alone knows and the others have to know when a view begins.</summary>
+    /// <summary>Writes the node-local data that the other members need at the start of a view.</summary>
     void WriteLocal(StateWriter writer);
 }
 
-/// <summary>A table that goes into each report as a whole, and of which a part outlives a stop of all nodes.</summary>
+/// <summary>A table whose entire state fits in each state exchange report, and part of which is persisted to survive a full cluster restart.</summary>
 public interface ISmallTable : IReplicatedTable
 {
-    /// <summary>Writes the whole state: the same bytes for the same state.</summary>
+    /// <summary>Serializes the entire state. Equal states must produce identical bytes.</summary>
     void Write(StateWriter writer);
 
-    /// <summary>Replaces the state by one that <see cref="Write"/> wrote. Incomplete or senseless bytes: a failed reader, and the state is as it was.</summary>
+    /// <summary>Replaces the state with one serialized by <see cref="Write"/>. Truncated or malformed input fails the reader and leaves the state unchanged.</summary>
     void Read(ref StateReader reader);
 
-    /// <summary>Writes the part of the state that has to outlive a stop of all nodes.</summary>
+    /// <summary>Serializes the part of the state that must survive a full cluster restart.</summary>
     void WriteDurable(StateWriter writer);
 
-    /// <summary>Begins with what an earlier start wrote by <see cref="WriteDurable"/>. Senseless bytes: the state is as it was.</summary>
+    /// <summary>Restores the state that an earlier incarnation wrote with <see cref="WriteDurable"/>. Malformed input leaves the state unchanged.</summary>
     void ReadDurable(ref StateReader reader);
 }
 
-/// <summary>A table that is too large for one message, and not kept on disk. In the reports it is only what tells one state from another; a member that needs the state gets it piece by piece from one that has it, while all others go on.</summary>
+/// <summary>An in-memory table that is too large for one message. State exchange reports contain only its digest. A member that lacks the state receives a chunked snapshot while the other members continue.</summary>
 public interface ILargeTable : IReplicatedTable
 {
     /// <summary>
-    /// A primary view is about to begin, and a node outside it may go on by itself. It may not know of what sessions of these members, each with its boot, got after this place, and give that to others. None of them was told.
+    /// Rolls back what the sessions of the given member incarnations were granted after a log position. Called before a primary view begins if an absent node may be quorate alone: that node may not have seen these grants and may issue conflicting ones. The rollback is safe because no client was notified of them.
     /// </summary>
     void TakeBackAfter(Place place, IReadOnlyDictionary<NodeId, ulong> members);
 
-    /// <summary>Writes what tells this state from another one: the same bytes for the same state.</summary>
+    /// <summary>Writes a digest that distinguishes this state from others. Equal states must produce identical bytes.</summary>
     void WriteDigest(StateWriter writer);
 
-    /// <summary>The state as it is now will be asked for by <see cref="WritePiece"/>.</summary>
+    /// <summary>Starts a snapshot of the current state, which <see cref="WritePiece"/> then serializes.</summary>
     void BeginCopy();
 
-    /// <summary>Writes more of it, about so many bytes. True: that was the last piece.</summary>
+    /// <summary>Writes the next snapshot chunk of about the given size. Returns true if it was the last chunk.</summary>
     bool WritePiece(StateWriter writer, int bytes);
 
-    /// <summary>Nobody needs the rest.</summary>
+    /// <summary>Ends the snapshot and discards any unsent part.</summary>
     void EndCopy();
 
-    /// <summary>Takes a piece. The state changes with the last one; one that makes no sense fails the reader.</summary>
+    /// <summary>Reads a snapshot chunk. The last chunk replaces the state. A malformed chunk fails the reader.</summary>
     void ReadPiece(ref StateReader reader, bool isFirst, bool isLast);
 }

@@ -3,24 +3,24 @@ using Membership.Totem;
 
 namespace Membership.Replication;
 
-/// <summary>What the replicated tables ask of their surroundings; executed in order.</summary>
+/// <summary>The outputs of <see cref="ReplicationNode"/>. The host executes them in call order.</summary>
 public interface IReplicationEffects
 {
-    /// <summary>Order this message <em>safe</em>. Always taken; lost only with this node, or when a view ends before the ring had it.</summary>
+    /// <summary>Submits a message for <em>safe</em> delivery. It is never rejected, and is lost only if this node stops or the view ends before the ring has taken it.</summary>
     void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody);
 
-    /// <summary>Make this durable, then feed <see cref="ReplicationNode.OnPersisted"/>; give the newest one to the next start.</summary>
+    /// <summary>Persists the record. The host then calls <see cref="ReplicationNode.OnPersisted"/>, and supplies the latest record at the next startup.</summary>
     void Persist(TableRecord record);
 
-    /// <summary>The operation that <see cref="ReplicationNode.Submit"/> numbered so is in the tables, not later than at this place, and on this node's disk.</summary>
+    /// <summary>Reports that the operation with this number from <see cref="ReplicationNode.Submit"/> was applied at or before the given log position and is on this node's disk.</summary>
     void OperationDone(ulong number, Place place);
 
-    /// <summary>The tables go on in this era. Later ones are higher, also after all nodes have stopped, if the ring's sequence is no lower from here on.</summary>
+    /// <summary>Reports a new era. The host must raise the ring sequence number to at least this value, so that eras keep increasing across a full cluster restart.</summary>
     void EraBegan(ulong era);
 
-    /// <summary>This node may hold what it has until an instant, or longer. Called for each token; must cost nothing.</summary>
+    /// <summary>Reports that this node's lease is valid at least until the given instant. Called on every token rotation, so it must be very cheap.</summary>
     void LeaseRenewed(Instant until);
 
-    /// <summary>A member had another state at a place where it should be the same: a defect, told for the log. All go on with one of them.</summary>
+    /// <summary>Reports, for the log, that a member's state diverged at a log position where it must be identical. This indicates a bug. All members adopt one of the states.</summary>
     void StateDiffered(NodeId node, Place place);
 }

@@ -5,8 +5,8 @@ using Membership.Totem;
 namespace Membership.Replication;
 
 /// <content>
-/// The beginning of a primary view. Each member says what it knows; where the last report is ordered, all know the same and compute the same: the newest state,
-/// the era, and who has to say that nobody outside holds anything. It is done again, in another round, where a running view gains quorum.
+/// The state exchange that starts a primary view. Each member sends one report. When the last report is delivered, all members have the same input and compute the same result: the newest state,
+/// the new era, and the members that must confirm lease expiry. The exchange is repeated, with a new round number, if an existing view gains quorum.
 /// </content>
 public sealed partial class ReplicationNode
 {
@@ -16,11 +16,11 @@ public sealed partial class ReplicationNode
     private bool _isExchanging;
     private bool _hasReported;
     private Origin _from;
-    private bool _isBlank;       // the state of a large table here: see ReplicationReport
-    private bool _beginsBlank;   // the one with which the view began
+    private bool _isBlank;       // whether the local large table is provisional; see ReplicationReport
+    private bool _beginsBlank;   // whether the state adopted at the start of the view was provisional
     private ReplicationReport? _beginsWith;
 
-    /// <summary>The primary view that this node comes from directly; default: it comes from none.</summary>
+    /// <summary>The primary view that directly preceded the current view on this node, or the default value if the previous view was not primary.</summary>
     private readonly record struct Origin(RingId Ring, int Count, bool WasClear, bool Speaks);
 
     private void BeginExchange(View view, bool isGained, IReplicationEffects effects)
@@ -35,13 +35,13 @@ public sealed partial class ReplicationNode
         if (isUsed) ReportOnce(effects);
     }
 
-    /// <summary>Says what is known here, for everybody to do the same.</summary>
+    /// <summary>Submits this node's state report, at most once per exchange. Its delivery makes the other members submit theirs.</summary>
     private void ReportOnce(IReplicationEffects effects)
     {
         if (!_isExchanging || _hasReported || _isInTransition) return;
         _hasReported = true;
         var writer = Begin(MessageKind.Report);
-        var speaks = _from == default ? _rules > 0 && _verdict!.QuorateAlone.Contains(_options.Self) : _from.Speaks;   // not null: it came with the view
+        var speaks = _from == default ? _rules > 0 && _verdict!.QuorateAlone.Contains(_options.Self) : _from.Speaks;   // not null: set by OnView
         new ReplicationReport(_highestEra, Place, _isFromRecord, _from.Ring, _from.Count, _from.WasClear, speaks, _lastGrant, WriteState(), WriteLocal(), _heard, _isBlank, _rules).Write(writer);
         effects.SubmitSafe(writer.ToArray());
     }
@@ -55,24 +55,24 @@ public sealed partial class ReplicationNode
         return true;
     }
 
-    /// <summary>With the last report of those who have a part in decisions, and when it is known by which rules they decide.</summary>
+    /// <summary>Completes the exchange once every member that is not outdated has reported and the protocol version is settled.</summary>
     private void EndExchange(Instant now, IReplicationEffects effects)
     {
         if (!_isExchanging || Missing.Any() || _verdict is { IsQuorate: true, AreRulesComing: true }) return;
         _isExchanging = false;
-        foreach (var node in _verdict!.Outdated) _reports.Remove(node);   // not null: it came with the view
+        foreach (var node in _verdict!.Outdated) _reports.Remove(node);   // not null: set by OnView
         foreach (var (_, other) in _reports.Values) _highestEra = Math.Max(_highestEra, Math.Max(other.HighestEra, other.Place.Era));
         if (_verdict.IsQuorate) BeginPrimary(now, effects);
     }
 
-    private IEnumerable<NodeId> Missing => _view!.Members.Select(static member => member.Node).Where(node => !_reports.ContainsKey(node) && !_verdict!.Outdated.Contains(node));   // both not null: there is an exchange
+    private IEnumerable<NodeId> Missing => _view!.Members.Select(static member => member.Node).Where(node => !_reports.ContainsKey(node) && !_verdict!.Outdated.Contains(node));   // both not null during an exchange
 
     private void BeginPrimary(Instant now, IReplicationEffects effects)
     {
         var newest = Newest(effects);
         _beginsWith = _reports[newest].Report;
 
-        // It rises across restarts too, as ring sequences do, and where one side goes on by the witness's votes after another did.
+        // The ring sequence number keeps the era increasing across restarts. The witness's minimum era keeps it increasing when its vote moves between partitions.
         _highestEra = Math.Max(Math.Max(_highestEra + 1, _view!.Id.Ring.Sequence), _verdict!.LeastEra);
         BeginToClear(Carriers(newest), newest);
         NoteGrant();
@@ -86,16 +86,16 @@ public sealed partial class ReplicationNode
         if (now >= NextDeadline) SayClear(effects);
     }
 
-    /// <summary>The newest state is here: the tables begin with it.</summary>
+    /// <summary>Starts the primary view in the tables once this node holds the newest state.</summary>
     private void BeginTables(Instant now, IReplicationEffects effects)
     {
         (Place, IsPrimary, _isBlank) = (new Place(_highestEra, 0), true, _beginsBlank);
         effects.EraBegan(_highestEra);
-        if (HoldsUntil > now) effects.LeaseRenewed(HoldsUntil);   // until now nobody had to know
+        if (HoldsUntil > now) effects.LeaseRenewed(HoldsUntil);   // renewals are not reported while the tables are unused
         for (var table = 0; table < _tables.Count; table++)
         {
             ReplicaMember[] members = [.. _reports.Select(pair => MemberOf(pair.Key, pair.Value.Boot, pair.Value.Report, table))];
-            _tables[table].Judge(_verdict!);   // not null: there is a primary view
+            _tables[table].Judge(_verdict!);   // not null in a primary view
             _tables[table].BeginView(Place, members, IsClear);
         }
 
@@ -104,9 +104,9 @@ public sealed partial class ReplicationNode
     }
 
     private ReplicaMember MemberOf(NodeId node, ulong boot, ReplicationReport report, int table) =>
-        new(node, boot, report.Local[table], report.Rules) { IsOutOfStep = !report.HasStateOf(_beginsWith!) || report.HighestEra > report.Place.Era };   // not null: there is a primary view
+        new(node, boot, report.Local[table], report.Rules) { IsOutOfStep = !report.HasStateOf(_beginsWith!) || report.HighestEra > report.Place.Era };   // not null in a primary view
 
-    /// <summary>Whose report has the newest state: that of the highest place, then one that is more than a record, then of the lowest node.</summary>
+    /// <summary>Returns the member with the newest state: the highest log position wins, then a live state over one restored from disk, then the lowest node id.</summary>
     private NodeId Newest(IReplicationEffects effects)
     {
         var (newestNode, newest) = (_options.Self, _reports[_options.Self].Report);
@@ -118,7 +118,7 @@ public sealed partial class ReplicationNode
 
         foreach (var (node, (_, report)) in _reports)
         {
-            // Who was parted from the others may have ordered other last words at the same place; who comes directly from the same view as they do may not.
+            // Members from different partitions may have applied different transitional-view operations at the same position. Members from the same primary view must agree.
             if (report.Place == newest.Place && report.From != default && report.From == newest.From && !report.State.AsSpan().SequenceEqual(newest.State)) effects.StateDiffered(node, newest.Place);
         }
 
@@ -132,12 +132,12 @@ public sealed partial class ReplicationNode
         var reader = new StateReader(report.State) { Rules = report.Rules };
         _applied = ReadApplied(ref reader);
         foreach (var table in _small) table.Read(ref reader);
-        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"state of node {newest}, rules {report.Rules}");   // it was written by a member that runs the same tables
+        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"state of node {newest}, protocol version {report.Rules}");   // the writer runs the same tables, so the state must parse
     }
 
     /// <summary>
-    /// The members of one primary view that all came here directly; empty: there is no such view. None of them can have been in another primary view meanwhile. Of two that were quorate all alone only the one whose tables go on
-    /// counts: what the other one gave meanwhile they do not know.
+    /// Returns the members of a previous primary view if all of them moved directly into this view, or else an empty set. None of them can have been in another primary view in between.
+    /// If two partitions were each quorate alone, only the one whose state is adopted qualifies, because that state lacks the other partition's grants.
     /// </summary>
     private SortedSet<NodeId> Carriers(NodeId newest)
     {
@@ -145,7 +145,7 @@ public sealed partial class ReplicationNode
         if (_gain != Gain.None) return carriers;
         foreach (var (_, (_, candidate)) in _reports)
         {
-            if (candidate.From == default || !IsInherited(candidate.Grant) || (_verdict!.RulesNumber > 0 && candidate.From != _reports[newest].Report.From)) continue;   // not null: there is a primary view
+            if (candidate.From == default || !IsInherited(candidate.Grant) || (_verdict!.RulesNumber > 0 && candidate.From != _reports[newest].Report.From)) continue;   // not null in a primary view
             foreach (var (node, (_, report)) in _reports)
             {
                 if (report.From == candidate.From) carriers.Add(node);

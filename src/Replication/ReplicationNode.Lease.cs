@@ -4,31 +4,33 @@ using Membership.Totem;
 namespace Membership.Replication;
 
 /// <content>
-/// <para>Hold: this node may hold what it has until a lease after it handed over a token that came back to it, in a primary view.</para>
-/// <para>Clear: each member of a new primary view says when it has waited for a lease, and a margin for clocks that run unlike, since it last handled a token before this ring. Where
-/// the last of them is ordered nobody outside the view holds anything: the next primary view after one with a holder outside has a member that was in that one (I30), which
-/// handled a token after the instant from which the holder's lease counts. All members have to speak, because one that was cut off earlier would speak too soon.</para>
-/// <para>Parted: while an absent node may be quorate all alone (two nodes without a witness) nobody can know that nothing is held outside. Members then say after the same time that whoever
-/// is gone has let go, unless it serves as a side of its own: enough for what may be served on both sides of a cut. When an operator or a device says that it is down, programs of other machines may have what it gave them for a lease more.</para>
-/// <para>Carry: where all members of a primary view go over to the next one together nobody was lost, and they count on from the same instants. Only who was quorate all alone meanwhile begins to count.</para>
+/// <para>Leases keep two partitions from using the same resource or lock at the same time.</para>
+/// <para>Renewal. In a primary view, when the token returns, this node's lease is extended to one lease duration after the time at which it forwarded that token. Every other member has handled the token since that time.</para>
+/// <para>Expiry. Each member of a new primary view waits for one lease plus a clock drift margin, counted from the last time it handled a token of an earlier ring, and then sends LeasesExpired. When the last
+/// such message is delivered, no node outside the view holds a lease. Proof: let H be an outside holder. The first primary view after H's shares a member M with H's view (I30). M handled a token after the
+/// instant from which H's lease counts, so M's wait ends after H's lease. Every member must confirm, because a member that was disconnected earlier than M finishes waiting too soon.</para>
+/// <para>Indefinite partition. If an absent node can be quorate alone (two nodes without a witness), it can renew its own lease, so expiry cannot be proved. After the same wait, members send
+/// IndefinitePartition instead: an absent node has released everything unless it is running as its own partition. That suffices for services that may run on both sides of a partition. When an operator or a
+/// fence device confirms that the node is down, its clients on other hosts may still use its grants for one more lease.</para>
+/// <para>Continuation. If all members of a primary view move to the next view together, no holder was lost, so they keep their existing deadlines. A joining node starts a wait only if it could have been quorate alone.</para>
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly SortedSet<NodeId> _speakers = [];   // that have not said that all is clear
-    private readonly SortedSet<NodeId> _silent = [];     // that have not even said that they are parted
+    private readonly SortedSet<NodeId> _speakers = [];   // members that have not yet sent LeasesExpired
+    private readonly SortedSet<NodeId> _silent = [];     // members that have sent neither LeasesExpired nor IndefinitePartition
     private Instant _started;
-    private Instant _lastToken;      // before this ring, or the start
+    private Instant _lastToken;      // the last token handled before this ring, or the startup time if that is later
     private Instant _quorateSince;
     private Gain _gain;
-    private uint _lastGrant;         // of the witness, to a primary view with this node
+    private uint _lastGrant;         // the latest witness grant to a primary view that included this node
     private Instant _clearAt = Instant.Never;
-    private bool _countsFromWord;    // who could act alone may have given something until it is said that he is down
+    private bool _countsFromWord;    // restart the wait when a solo-quorate node is confirmed down: it may have issued grants until then
     private bool _isSpeaker;
     private bool _hasSaidClear;
     private bool _hasSaidParted;
     private (RingId Ring, Instant Until) _confirmed;
 
-    /// <summary>Every member of a ring has handled its token since this node did: what it may hold in a primary view it may hold <paramref name="until"/> a lease after that.</summary>
+    /// <summary>Handles the return of the token, which proves that every member has handled it since this node forwarded it. In a quorate view, extends the lease to <paramref name="until"/>.</summary>
     public void OnRingConfirmed(RingId ring, Instant until, IReplicationEffects effects)
     {
         _confirmed = (ring, until);
@@ -40,27 +42,27 @@ public sealed partial class ReplicationNode
     {
         if (_verdict is not { IsQuorate: true } || _confirmed.Ring != _view!.Id.Ring || _confirmed.Until <= HoldsUntil) return;
         HoldsUntil = _confirmed.Until;
-        if (Place != default) effects.LeaseRenewed(HoldsUntil);   // else nobody uses a table
+        if (Place != default) effects.LeaseRenewed(HoldsUntil);   // the default position means that no table is in use
     }
 
-    /// <summary>How a view that was not quorate at first became so.</summary>
+    /// <summary>The way in which a view that started without quorum gained it.</summary>
     private enum Gain
     {
-        /// <summary>It was quorate as soon as quorum knew its members.</summary>
+        /// <summary>The view was quorate as soon as the quorum layer had synchronised its members.</summary>
         None,
 
-        /// <summary>The witness gave it its votes later.</summary>
+        /// <summary>The witness granted its votes to the view later.</summary>
         ByWitness,
 
-        /// <summary>Votes were changed, or an operator spoke.</summary>
+        /// <summary>The view became quorate through a vote change or an operator command.</summary>
         Other,
     }
 
-    private void NoteGrant() => _lastGrant = Math.Max(_lastGrant, _verdict!.Grant);   // not null: this node is in a primary view
+    private void NoteGrant() => _lastGrant = Math.Max(_lastGrant, _verdict!.Grant);   // not null in a primary view
 
     /// <summary>
-    /// No other side can have been quorate since the primary view with a certain grant. Where quorum rests on the nodes alone two primary views share a member, and the witness shares none:
-    /// then its decisions must follow each other. Else nobody's last token says anything of what was before this view.
+    /// Returns true if no other partition can have been quorate since the primary view that had the given witness grant. Quorums made only of nodes intersect, but quorums that rely on the witness need not
+    /// share a node, so their grant numbers must be equal or consecutive. If this returns false, the time of a member's last token is no bound on earlier leases.
     /// </summary>
     private bool IsInherited(uint lastGrant) => _gain switch
     {
@@ -69,8 +71,8 @@ public sealed partial class ReplicationNode
         _ => lastGrant > 0 && _verdict!.Grant - lastGrant <= 1,
     };
 
-    /// <summary>What any node promised before is over after this time, by whatever terms it was promised. Asked in a primary view only.</summary>
-    public TimeSpan ClearsAfter => ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(_verdict!.WaitsBy.LinkDown));   // not null: there is a primary view
+    /// <summary>The time after which every earlier lease has expired, under any configuration in which it was granted. Valid only in a primary view.</summary>
+    public TimeSpan ClearsAfter => ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(_verdict!.WaitsBy.LinkDown));   // not null in a primary view
 
     private void BeginToClear(SortedSet<NodeId> carriers, NodeId newest)
     {
@@ -86,18 +88,18 @@ public sealed partial class ReplicationNode
         _silent.UnionWith(_speakers);
         _hasSaidParted = false;
         _isSpeaker = _speakers.Contains(_options.Self);
-        _hasSaidClear = IsClear || !_isSpeaker;   // there is nothing to say
+        _hasSaidClear = IsClear || !_isSpeaker;   // no confirmation is needed from this node
     }
 
-    /// <summary>Until this view this node was quorate without the one whose tables go on, and they do not know what it gave.</summary>
-    private bool GaveApartFrom(NodeId newest) => _verdict!.RulesNumber > 0 && _reports[_options.Self].Report.From is var from && from != default && from != _reports[newest].Report.From;   // not null: there is a primary view
+    /// <summary>Returns true if this node comes from a different primary view than the member whose state is adopted, so that state lacks this node's grants.</summary>
+    private bool GaveApartFrom(NodeId newest) => _verdict!.RulesNumber > 0 && _reports[_options.Self].Report.From is var from && from != default && from != _reports[newest].Report.From;   // not null in a primary view
 
-    /// <summary>Who joins the members of a primary view has nothing to say, unless it can be quorate all alone, or could by the terms before: then it may have held something until now, and have forgotten it with a restart.</summary>
-    private bool WasElsewhere(NodeId node, SortedSet<NodeId> carriers) => _verdict!.RulesNumber > 0 && !carriers.Contains(node) && (_verdict.QuorateAlone.Contains(node) || _reports[node].Report.Speaks);   // not null: there is a primary view
+    /// <summary>Returns true if a node that joins the continuing members must confirm lease expiry. It must if it can be quorate alone under the current or previous voting configuration, because it may have held leases until now and lost track of them in a restart.</summary>
+    private bool WasElsewhere(NodeId node, SortedSet<NodeId> carriers) => _verdict!.RulesNumber > 0 && !carriers.Contains(node) && (_verdict.QuorateAlone.Contains(node) || _reports[node].Report.Speaks);   // not null in a primary view
 
-    /// <summary>No absent node could be quorate by itself: there is no such mode, all are here, or an operator vouches for the rest. And no member renews a lease that the tables do not know of.</summary>
+    /// <summary>True if every node that can be quorate alone is present or confirmed down, and no member renews a lease that the tables do not track.</summary>
     private bool AreOthersAccountedFor =>
-        !_verdict!.HasUnawareMember && _verdict.QuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null: there is a primary view
+        !_verdict!.HasUnawareMember && _verdict.QuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null in a primary view
 
     private void SayClear(IReplicationEffects effects)
     {
@@ -105,7 +107,7 @@ public sealed partial class ReplicationNode
         effects.SubmitSafe(Begin(_hasSaidClear ? MessageKind.Clear : MessageKind.Parted).ToArray());
     }
 
-    /// <summary>Who hears the last of these words in a transitional view takes it as those did who heard it in time: they may have started something by it, and the table has to say so. By the first rules nobody took it.</summary>
+    /// <summary>True if expiry confirmations are ignored, which is the case in a transitional view under protocol version 0. Later versions apply them there, because members that delivered them in the regular view may already have started resources, and the table must reflect that.</summary>
     private bool IsPassedOver => _isInTransition && _rules == 0;
 
     private bool OnParted(NodeId sender)

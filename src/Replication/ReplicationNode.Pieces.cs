@@ -5,25 +5,25 @@ using Membership.Totem;
 namespace Membership.Replication;
 
 /// <content>
-/// A table that is too large for the reports. When they are all there, everybody knows who has the newest state. Whoever has it goes on at once; the lowest of them also sends it, as it was before the view began,
-/// piece by piece in the order. A member that needs it is behind until the last piece is there: it keeps what changes the table meanwhile, and then does it in its order. For time and quorum it is a member like all others.
+/// Snapshot transfer for a table that is too large for the state reports. The reports show which members have the newest state. Those members continue immediately, and the one with the lowest id sends a snapshot of the state from before the view, in chunks through the ring.
+/// A member that lacks the state buffers all table changes until the last chunk arrives and then applies them in order. Meanwhile it takes part in leases and quorum like any other member.
 /// </content>
 public sealed partial class ReplicationNode
 {
-    /// <summary>Pieces that may be on their way at a time, so that all else gets through between them.</summary>
+    /// <summary>The maximum number of snapshot chunks in flight, so that other traffic can interleave with them.</summary>
     private const int PiecesMax = 8;
 
     private readonly Queue<(NodeId Sender, ulong Boot, byte[] Message, uint Rules)> _postponed = new();
-    private SortedDictionary<NodeId, (ulong Boot, ulong Number)>? _appliedThere;   // as it was with the state that is on its way
-    private uint _rulesAtBegin;   // of the view; pieces are written for them
+    private SortedDictionary<NodeId, (ulong Boot, ulong Number)>? _appliedThere;   // the last applied operation per node, as of the incoming snapshot
+    private uint _rulesAtBegin;   // the protocol version at the start of the view, used to encode chunks
     private bool _isSending;
     private int _piecesUnderWay;
 
-    /// <summary>This node is in a primary view, and the state of its table is on the way.</summary>
+    /// <summary>True while this node is in a primary view but is still receiving the snapshot of its table.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>An absent node may be quorate all alone, now or by the terms before.</summary>
-    private bool MayOthersGoOn => _verdict!.RulesNumber > 0 && !_verdict.QuorateAlone.All(_reports.ContainsKey);   // not null: there is a primary view
+    /// <summary>True if an absent node can be quorate alone under the current or previous voting configuration.</summary>
+    private bool MayOthersGoOn => _verdict!.RulesNumber > 0 && !_verdict.QuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
 
     private bool IsInPrimaryView => IsPrimary || IsBehind;
 
@@ -34,7 +34,7 @@ public sealed partial class ReplicationNode
         if (!IsBehind && MayOthersGoOn) TakeBack();
         if (newest != _options.Self || _reports.Values.All(other => other.Report.HasStateOf(state))) return;
         _isSending = true;
-        _large!.BeginCopy();   // only called where there is one
+        _large!.BeginCopy();   // not null: called only with a large table
         SendPiece(isFirst: true, effects);
         SendPieces(effects);
     }
@@ -42,7 +42,7 @@ public sealed partial class ReplicationNode
     private void TakeBack()
     {
         var heard = _reports.Values.Select(static pair => pair.Report.Heard).Where(heard => !heard.IsAfter(Place)).Aggregate(static (one, other) => one.IsAfter(other) ? one : other);
-        _large!.TakeBackAfter(heard, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Boot));   // only called where there is one
+        _large!.TakeBackAfter(heard, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Boot));   // not null: called only with a large table
     }
 
     private void SendPieces(IReplicationEffects effects)
@@ -66,7 +66,7 @@ public sealed partial class ReplicationNode
     private bool OnPiece(Instant now, NodeId sender, ref StateReader reader, IReplicationEffects effects)
     {
         if (_large is null) return false;
-        if (_isInTransition) return true;   // the next view begins with reports again
+        if (_isInTransition) return true;   // the next view starts a new state exchange
         if (sender == _options.Self)
         {
             _piecesUnderWay--;
@@ -77,7 +77,7 @@ public sealed partial class ReplicationNode
         var (isFirst, isLast) = (reader.Flag(), reader.Flag());
         if (isFirst) _appliedThere = ReadApplied(ref reader);
         _large.ReadPiece(ref reader, isFirst, isLast);
-        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"rules {reader.Rules}");   // it was written by a member that runs the same table
+        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"protocol version {reader.Rules}");   // the writer runs the same table, so the chunk must parse
         if (isLast) CatchUp(now, effects);
         return true;
     }
@@ -89,7 +89,7 @@ public sealed partial class ReplicationNode
 
     private void CatchUp(Instant now, IReplicationEffects effects)
     {
-        (_applied, IsBehind) = (_appliedThere!, false);   // it came with the first piece
+        (_applied, IsBehind) = (_appliedThere!, false);   // not null: set by the first chunk
         var rules = _rules;
         GoBy(_rulesAtBegin);
         BeginTables(now, effects);

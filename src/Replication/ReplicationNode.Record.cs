@@ -3,30 +3,30 @@ using Membership.Quorum;
 namespace Membership.Replication;
 
 /// <content>
-/// What outlives a stop of all nodes. Nothing in a view waits for the disk but the word that an operation is done: whoever hears it may pull every plug. After a start
-/// the record stands for the state until a member of the view has a newer one, or one of the same place that was never stopped.
+/// Persists the state that must survive a full cluster restart. Only the acknowledgement of an operation waits for the disk, because the requester may power off every node as soon as it is acknowledged.
+/// After a restart the node uses its record, unless another member has a newer state, or a live state at the same log position.
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly Queue<(ulong Number, Place Place)> _done = new();   // in the tables, and maybe not on disk yet
+    private readonly Queue<(ulong Number, Place Place)> _done = new();   // applied operations that may not be on disk yet
     private byte[][] _recorded = [];
     private uint _recordedRules;
     private TableRecord? _writing;
-    private bool _hasNewEra;     // within a view: its steps were used up
+    private bool _hasNewEra;     // a new era began within the view because the step counter was exhausted
     private bool _hasChanged;
     private bool _isFromRecord;
 
-    /// <summary>This node's disk has all that the tables say and that has to outlive a stop of all nodes.</summary>
+    /// <summary>True if all durable state of the tables is on this node's disk.</summary>
     public bool IsStored => _writing is null && !_hasChanged;
 
-    /// <summary>What <see cref="IReplicationEffects.Persist"/> asked for is durable.</summary>
+    /// <summary>Reports that a record from <see cref="IReplicationEffects.Persist"/> is durable.</summary>
     public void OnPersisted(TableRecord record, IReplicationEffects effects)
     {
         if (record.Place == _writing?.Place && record.Rules == _writing.Rules) _writing = null;
         Settle(effects);
     }
 
-    /// <summary>Has the disk take what changed. Called at the end of each input.</summary>
+    /// <summary>Persists changed state and acknowledges the operations that are durable. Called at the end of each input.</summary>
     public void Settle(IReplicationEffects effects)
     {
         if (_hasNewEra) effects.EraBegan(_highestEra);
@@ -46,7 +46,7 @@ public sealed partial class ReplicationNode
 
     private void TakeUp(TableRecord record)
     {
-        if (record.Tables.Count != _small.Count) return;   // of another version
+        if (record.Tables.Count != _small.Count) return;   // written by a release with different tables
         for (var table = 0; table < _small.Count; table++)
         {
             var reader = new StateReader(record.Tables[table]) { Rules = record.Rules };

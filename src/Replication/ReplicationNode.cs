@@ -4,11 +4,11 @@ using Membership.Totem;
 
 namespace Membership.Replication;
 
-/// <summary>Keeps the tables of one node the same as on all members of its primary view, and knows what this node may hold, and since when nobody outside holds anything.</summary>
+/// <summary>Replicates tables across the members of the primary view, tracks this node's lease, and determines when all leases outside the view have expired.</summary>
 /// <remarks>
-/// Single-threaded; no I/O. A view begins with one report of each member; where the last of them is ordered all take the newest state (ReplicationNode.Exchange.cs).
-/// Then operations change it in their order. Who is in no primary view applies nothing. While nobody uses a table nothing is sent. The lease and its end elsewhere: ReplicationNode.Lease.cs. What is on disk: ReplicationNode.Record.cs.
-/// Tables that are too large for a report: ReplicationNode.Pieces.cs.
+/// Single-threaded; performs no I/O. Each view starts with a state exchange in which all members adopt the newest state (ReplicationNode.Exchange.cs). Operations are then applied in total order.
+/// A node outside a primary view applies nothing, and unused tables cause no messages. See ReplicationNode.Lease.cs for leases, ReplicationNode.Record.cs for persistence
+/// and ReplicationNode.Snapshot.cs for large tables.
 /// </remarks>
 public sealed partial class ReplicationNode
 {
@@ -19,63 +19,63 @@ public sealed partial class ReplicationNode
     private readonly ILargeTable? _large;
     private readonly Queue<Operation> _own = new();
     private SortedDictionary<NodeId, (ulong Boot, ulong Number)> _applied = [];
-    private uint _rules;   // by which the tables go here
+    private uint _rules;   // the protocol version that the local tables use
     private ulong _lastNumber;
     private View? _view;
     private QuorumState? _verdict;
-    private bool _isDecided;   // quorum knows all of this view: what it gains from here on is not inherited from the view before
+    private bool _isDecided;   // quorum has synchronised this view, so quorum gained later is not inherited from the previous view
     private bool _isInTransition;
-    private Place _heard;   // the last one in a primary view, before that began to break up
+    private Place _heard;   // the last position reached in a primary view before its transitional view or loss of quorum
 
-    /// <summary>An operation of this node that is not known to be in the tables.</summary>
+    /// <summary>A local operation that is not yet known to be committed.</summary>
     private readonly record struct Operation(ulong Number, byte Table, byte[] Payload, uint Rules, bool ReportsDone);
 
-    /// <param name="options">Settings.</param>
-    /// <param name="boot">Short boot id of this start.</param>
-    /// <param name="tables">The same tables in the same order on all nodes; a large one is alone.</param>
-    /// <param name="record">What an earlier start made durable; null on the first.</param>
+    /// <param name="options">The replication settings.</param>
+    /// <param name="boot">The short id of this incarnation.</param>
+    /// <param name="tables">The tables, which must be the same and in the same order on all nodes. A large table must be the only table.</param>
+    /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
     public ReplicationNode(ReplicationOptions options, ulong boot, IReadOnlyList<IReplicatedTable> tables, TableRecord? record)
     {
         (_options, _boot, _tables, _small, _large) = (options, boot, tables, [.. tables.OfType<ISmallTable>()], tables.OfType<ILargeTable>().SingleOrDefault());
         if (record is not null) TakeUp(record);
     }
 
-    /// <summary>This node is in a primary view, and its tables are those of all members.</summary>
+    /// <summary>True if this node is in a primary view and its tables are synchronised with all members.</summary>
     public bool IsPrimary { get; private set; }
 
-    /// <summary>Nobody outside the primary view holds anything.</summary>
+    /// <summary>True if all earlier leases have expired, so no node outside the primary view holds anything.</summary>
     public bool IsClear { get; private set; }
 
-    /// <summary>Where the tables stand.</summary>
+    /// <summary>The current log position of the tables.</summary>
     public Place Place { get; private set; }
 
-    /// <summary>Until when this node may hold what its primary view gave it, by its own clock: who only holds while it is earlier has let go before anybody else may begin.</summary>
+    /// <summary>The local time at which this node's lease expires. A holder that stops by this time has stopped before any other node may take over.</summary>
     public Instant HoldsUntil { get; private set; }
 
-    /// <summary>Messages that made no sense and were dropped.</summary>
+    /// <summary>The number of malformed messages that were dropped.</summary>
     public long Malformed { get; private set; }
 
-    /// <summary>Members whose report is awaited; while there are any, the tables stand still. One that never reports runs a version without them.</summary>
+    /// <summary>The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a release without these tables.</summary>
     public IReadOnlyList<NodeId> Awaited => _isExchanging && _hasReported ? [.. Missing] : [];
 
-    /// <summary>Operations of this node up to this number are done: they are in the tables, or were in some that nobody goes on with.</summary>
+    /// <summary>The number up to which all local operations are finished: they were applied to the current state or to a state that has since been discarded.</summary>
     public ulong LastDone => _own.TryPeek(out var next) ? next.Number - 1 : _lastNumber;
 
-    /// <summary>What <see cref="Submit"/> will return next, if it takes the operation.</summary>
+    /// <summary>The number that <see cref="Submit"/> will assign to the next accepted operation.</summary>
     public ulong NextNumber => _lastNumber + 1;
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline => _hasSaidClear || !IsInPrimaryView || (_hasSaidParted && !AreOthersAccountedFor) ? Instant.Never : _clearAt;
 
-    /// <summary>True if a message of resources or locks is a member's report at the beginning of a view.</summary>
+    /// <summary>Returns true if a resource or lock replication message is a state exchange report.</summary>
     public static bool IsReport(ReadOnlySpan<byte> message) =>
         (MessageKind)(message[0] % ReplicationOptions.ResourceKinds) is MessageKind.Report or MessageKind.Numbered;
 
-    /// <summary>The node begins: it may have held something until now.</summary>
+    /// <summary>Records the startup time. A previous incarnation may have renewed a lease until this instant.</summary>
     public void Start(Instant now) => _started = now;
 
-    /// <summary>Changes a table at one place of the order at all members. Returns the operation's number; kept and sent again until it is in the tables. 0: too many are under way.</summary>
-    /// <remarks>Without <paramref name="reportsDone"/> no <see cref="IReplicationEffects.OperationDone"/> follows, so nothing piles up behind a disk that hangs.</remarks>
+    /// <summary>Submits an operation that all members apply at the same log position, and resends it until it is applied. Returns its number, or 0 if too many operations are in flight.</summary>
+    /// <remarks>If <paramref name="reportsDone"/> is false, <see cref="IReplicationEffects.OperationDone"/> is not called, so acknowledgements do not accumulate behind a hung disk.</remarks>
     public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, WhoWaits whoWaits = WhoWaits.Anybody, bool reportsDone = true)
     {
         if (_own.Count >= _options.OperationsMax) return 0;
@@ -86,7 +86,7 @@ public sealed partial class ReplicationNode
         return own.Number;
     }
 
-    /// <summary>Takes back an operation that has had no effect yet: no later view hears of it. One that is on its way in the view in force may still be ordered there.</summary>
+    /// <summary>Cancels a pending operation so that it is not resent in a later view. If it has already been sent in the current view, it may still be applied there.</summary>
     public void Withdraw(ulong number)
     {
         for (var left = _own.Count; left > 0; left--)
@@ -96,12 +96,12 @@ public sealed partial class ReplicationNode
         }
     }
 
-    /// <summary>A view in its place of the order, after quorum has seen it.</summary>
-    /// <param name="now">The present.</param>
-    /// <param name="view">Regular or transitional.</param>
-    /// <param name="verdict">What quorum says of it.</param>
-    /// <param name="lastToken">When this node last handled a token of another ring, installed or not.</param>
-    /// <param name="effects">Gets what follows.</param>
+    /// <summary>Handles a view in total order, after the quorum layer has processed it.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="view">The regular or transitional view.</param>
+    /// <param name="verdict">The quorum state for the view.</param>
+    /// <param name="lastToken">The last time this node handled a token of any other ring, whether or not that ring was installed.</param>
+    /// <param name="effects">The receiver of the resulting effects.</param>
     public void OnView(Instant now, View view, QuorumState verdict, Instant lastToken, IReplicationEffects effects)
     {
         if (view.Transitional)
@@ -120,7 +120,7 @@ public sealed partial class ReplicationNode
         Renew(effects);
     }
 
-    /// <summary>What quorum says now. One about a view that is not here yet is looked at when that comes.</summary>
+    /// <summary>Handles a quorum state change. A state for a view that has not been delivered yet is evaluated when that view arrives.</summary>
     public void OnVerdict(Instant now, QuorumState verdict, IReplicationEffects effects)
     {
         var isNew = _verdict is { IsQuorate: false } && verdict.IsQuorate;
@@ -137,7 +137,7 @@ public sealed partial class ReplicationNode
             EndPrimary();
         }
         else if (isGained && !_isExchanging) BeginExchange(_view, isGained: true, effects);
-        else EndExchange(now, effects);   // it may have waited for one who has no part in it
+        else EndExchange(now, effects);   // the exchange may have been waiting for a member now known to be outdated
         if (IsInPrimaryView && verdict.RulesNumber != _rules)
         {
             GoBy(verdict.RulesNumber);
@@ -149,20 +149,20 @@ public sealed partial class ReplicationNode
         if (IsPrimary) foreach (var table in _tables) table.Judge(verdict);
     }
 
-    /// <summary>A message of this service in its place of the order. Malformed ones are counted and dropped, at every member alike.</summary>
+    /// <summary>Handles a replication message in total order. Every member counts and drops the same malformed messages.</summary>
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload, IReplicationEffects effects)
     {
         var reader = new StateReader(payload);
         var (kind, ring, round) = ReadHead(ref reader);
-        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _round) return;   // of another view: said anew in this one where it still matters
-        if (reader.Rules > _options.KnowsRules) return;   // this node has no part in the tables until it is upgraded
+        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _round) return;   // stale view or round; the sender resends it if it is still needed
+        if (reader.Rules > _options.KnowsRules) return;   // this node takes no part in replication until it is upgraded
         if (kind == MessageKind.Report) Count(OnReport(now, delivery.Sender, delivery.SenderBoot, ref reader, effects));
         else if (kind == MessageKind.Piece) Count(OnPiece(now, delivery.Sender, ref reader, effects));
         else if (IsBehind) Postpone(delivery, payload);
         else Take(kind, delivery.Sender, delivery.SenderBoot, ref reader);
     }
 
-    /// <summary>A deadline came. Early or repeated calls do nothing.</summary>
+    /// <summary>Runs the lease expiry timer if it is due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, IReplicationEffects effects)
     {
         if (now < NextDeadline) return;
@@ -172,26 +172,26 @@ public sealed partial class ReplicationNode
 
     private enum MessageKind : byte
     {
-        /// <summary>What a member knows, once for each beginning of a primary view.</summary>
+        /// <summary>A member's state report, sent once per state exchange.</summary>
         Report,
 
-        /// <summary>A change of one table.</summary>
+        /// <summary>An operation on one table.</summary>
         Operation,
 
-        /// <summary>The sender has waited for so long that nobody outside the view holds anything, as far as it can tell.</summary>
+        /// <summary>The sender has waited long enough for all leases outside the view that it can account for to have expired.</summary>
         Clear,
 
-        /// <summary>The same, but for nodes that are quorate by themselves and serve as another side.</summary>
+        /// <summary>The sender has completed the lease expiry wait, but an absent node that can be quorate alone may still be running as its own partition.</summary>
         Parted,
 
-        /// <summary>A part of a large table, for those that need it.</summary>
+        /// <summary>A snapshot chunk of a large table, for the members that lack the state.</summary>
         Piece,
 
-        /// <summary>Added to each of the others, where it is written for rules that have a number; that follows the head. Versions without such numbers pass these over.</summary>
+        /// <summary>The offset added to the other kinds when the protocol version is above 0. The version number then follows the header. Releases that predate version numbers ignore these kinds.</summary>
         Numbered,
     }
 
-    /// <summary>What changes the tables.</summary>
+    /// <summary>Applies a message that can change the tables: an operation or a lease expiry confirmation.</summary>
     private void Take(MessageKind kind, NodeId sender, ulong boot, ref StateReader reader) => Count(kind switch
     {
         MessageKind.Operation => OnOperation(sender, boot, ref reader),
@@ -208,7 +208,7 @@ public sealed partial class ReplicationNode
     {
         var writer = new StateWriter { Rules = rules };
         writer.Byte((byte)(_options.FirstKind + (byte)(rules > 0 ? kind + (byte)MessageKind.Numbered : kind)));
-        writer.Ring(_view!.Id.Ring);   // only called within a view
+        writer.Ring(_view!.Id.Ring);   // not null: called only within a view
         writer.UInt32(_round);
         if (rules > 0) writer.UInt32(rules);
         return writer;
@@ -223,14 +223,14 @@ public sealed partial class ReplicationNode
         return ((MessageKind)(kind - MessageKind.Numbered), ring, round);
     }
 
-    /// <summary>The tables go by these rules from here on. Called again where their state was replaced.</summary>
+    /// <summary>Switches all tables to a protocol version. Also called after their state has been replaced.</summary>
     private void GoBy(uint rules)
     {
         _rules = rules;
         foreach (var table in _tables) table.GoBy(rules);
     }
 
-    /// <summary>What this node has said in an earlier view, or for earlier rules, and is not in the tables.</summary>
+    /// <summary>Rewrites and resends the pending local operations after a change of view or protocol version.</summary>
     private void SendOwnAnew(IReplicationEffects effects)
     {
         for (var left = _own.Count; left > 0; left--)
@@ -256,19 +256,19 @@ public sealed partial class ReplicationNode
         var (number, table) = (reader.UInt64(), reader.Byte());
         var payload = reader.Blob();
         if (!reader.IsComplete || table >= _tables.Count) return false;
-        if (reader.Rules != _rules) return true;   // its sender writes it anew
+        if (reader.Rules != _rules) return true;   // the sender re-encodes and resends it
         if (!IsPrimary || (_applied.TryGetValue(sender, out var last) && last.Boot == boot && number <= last.Number)) return true;
         _applied[sender] = (boot, number);
         NextStep();
         _tables[table].Apply(Place, sender, payload);
         _hasChanged = _small.Count > 0;
 
-        // What comes in a transitional view may be unknown to the next primary one: only its reports tell.
+        // An operation delivered in a transitional view may be missing from the next primary view's state, so it stays pending until that state exchange.
         if (!_isInTransition) ForgetDone();
         return true;
     }
 
-    /// <summary>A fencing token has 22 bits for the step, by the first rules 32: an era ends before it needs more, at all members alike.</summary>
+    /// <summary>Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era before the step overflows.</summary>
     private void NextStep()
     {
         var isLast = Place.Step >= (_rules > 0 ? _options.StepsMax : uint.MaxValue);

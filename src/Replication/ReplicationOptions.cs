@@ -6,37 +6,37 @@ namespace Membership.Replication;
 /// <summary>Settings of the replicated tables of one node.</summary>
 public sealed record ReplicationOptions
 {
-    /// <summary>This node.</summary>
+    /// <summary>This node's id.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>First byte of the messages of resources. They share a service with those of quorum: whoever does not know a kind passes it over.</summary>
+    /// <summary>The first message kind for resource replication. These messages share a service with quorum messages, and a node ignores kinds that it does not know.</summary>
     public const byte ResourceKinds = 16;
 
-    /// <summary>First byte of the messages of locks. Tables of their own: locks stand still while a member runs a version without them, and resources do not.</summary>
+    /// <summary>The first message kind for lock replication. Locks are replicated separately, so a member whose release lacks locks blocks only locks and not resources.</summary>
     public const byte LockKinds = 32;
 
-    /// <summary>What these tables give is used by programs of any machine: it outlives the machine of the node that gave it by a lease.</summary>
+    /// <summary>True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.</summary>
     public bool ServesOtherMachines { get; init; }
 
-    /// <summary>First byte of the messages of these tables.</summary>
+    /// <summary>The first message kind (first byte) used for these tables.</summary>
     public byte FirstKind { get; init; } = ResourceKinds;
 
-    /// <summary>Number of the newest rules that this node knows: what is written for later ones it cannot read.</summary>
+    /// <summary>The highest protocol version that this node supports. It cannot read messages encoded for later versions.</summary>
     public uint KnowsRules { get; init; } = QuorumOptions.NewestRules;
 
-    /// <summary>A large table reaches a member that needs it in pieces of about this length.</summary>
+    /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
     public int PieceBytes { get; init; }
 
-    /// <summary>Operations of this node that may be under way at a time.</summary>
+    /// <summary>The maximum number of local operations in flight.</summary>
     public int OperationsMax { get; init; } = 65536;
 
-    /// <summary>An era has so many steps, from the second rules on. The same at all nodes.</summary>
+    /// <summary>The maximum number of steps per era in protocol versions above 0. It must be the same on all nodes.</summary>
     public ulong StepsMax { get; init; } = (1 << 22) - 1;
 
-    /// <summary>How long a node waits before it says that nobody outside holds anything, where others may hold it for a lease.</summary>
+    /// <summary>Returns how long a node waits before confirming that other nodes' leases have expired: the lease duration plus a margin for clock drift.</summary>
     public static TimeSpan ClearAfter(TimeSpan lease) => lease + (lease / QuorumOptions.ClockMargin);
 
-    /// <summary>The lease for a ring that counts a silent node as gone after <paramref name="linkDown"/>: the token stands still for about that long, and a healthy holder has to outlive it.</summary>
+    /// <summary>Returns the lease duration for a ring that declares a silent node dead after <paramref name="linkDown"/>. The token stops for about that long after a failure, and a healthy node's lease must outlast the pause.</summary>
     public static TimeSpan LeaseOf(TimeSpan linkDown)
     {
         var least = linkDown + TimeSpan.FromMilliseconds(100);

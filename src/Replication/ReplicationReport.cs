@@ -3,23 +3,23 @@ using Membership.Totem;
 
 namespace Membership.Replication;
 
-/// <summary>What one member knows when a view begins.</summary>
-/// <param name="HighestEra">Higher than none that this node may have used.</param>
-/// <param name="Place">Of its state.</param>
-/// <param name="IsFromRecord">The state is what an earlier start left on disk, without what only a running member knows.</param>
-/// <param name="From">The primary view it comes from directly; default: it comes from none.</param>
-/// <param name="FromCount">Members of that view.</param>
-/// <param name="WasClear">That view was clear.</param>
-/// <param name="Speaks">In that view this node had to say that nobody outside holds anything. Of one that comes from none: it may have been quorate all alone, by the terms that it knew before this view.</param>
-/// <param name="Grant">Number of the witness's decision for the last primary view it was in; 0: none is known.</param>
-/// <param name="State">All tables, and what was applied of whom.</param>
-/// <param name="Local">For each table what this node alone knows.</param>
-/// <param name="Heard">So far this node has heard the order as part of its last primary view, and its table told what followed from it. Not said by the first rules.</param>
-/// <param name="IsBlank">No member had a state when this one began, and a node outside may still hold something: who was there before knows more, and nothing was given away since. Said by rules from 1 on.</param>
-/// <param name="Rules">Number of the rules for which the two last ones are written. It stands before the report.</param>
+/// <summary>One member's contribution to the state exchange at the start of a view.</summary>
+/// <param name="HighestEra">The highest era that the member may have used.</param>
+/// <param name="Place">The log position of the member's state.</param>
+/// <param name="IsFromRecord">True if the state was restored from disk and so lacks the volatile part.</param>
+/// <param name="From">The primary view that directly preceded this view on the member, or the default value if there is none.</param>
+/// <param name="FromCount">The number of members of the previous primary view.</param>
+/// <param name="WasClear">True if all earlier leases had expired in the previous primary view.</param>
+/// <param name="Speaks">True if the member had to confirm lease expiry in the previous primary view. Without such a view, true if it could have been quorate alone under its previous voting configuration.</param>
+/// <param name="Grant">The witness grant number of the member's last primary view, or 0 if none is known.</param>
+/// <param name="State">The serialized tables and the last applied operation of each node.</param>
+/// <param name="Local">The node-local data of each table.</param>
+/// <param name="Heard">The log position up to which the member applied operations, and announced their results, as part of its last primary view. Not sent in protocol version 0.</param>
+/// <param name="IsBlank">True if the state started empty and an absent node may still hold leases. Nothing has been granted from such a state, so any established state takes precedence. Sent from protocol version 1 on.</param>
+/// <param name="Rules">The protocol version in which the report is encoded. It is sent in the message header.</param>
 internal sealed record ReplicationReport(ulong HighestEra, Place Place, bool IsFromRecord, RingId From, int FromCount, bool WasClear, bool Speaks, uint Grant, byte[] State, IReadOnlyList<byte[]> Local, Place Heard, bool IsBlank, uint Rules)
 {
-    /// <summary>Its state is newer: of a later place, unless that began with nothing, or more than a record of the same one.</summary>
+    /// <summary>Returns true if this report's state is newer. An established state beats a provisional one; then the later log position wins; then a live state beats one restored from disk.</summary>
     public bool IsAfter(ReplicationReport other)
     {
         if (IsBlank != other.IsBlank) return other.IsBlank;

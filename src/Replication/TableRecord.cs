@@ -2,12 +2,12 @@ using Membership.Quorum;
 
 namespace Membership.Replication;
 
-/// <summary>What a node keeps of its tables on disk: what has to outlive a stop of all nodes.</summary>
-/// <param name="Place">Of the state it was taken from.</param>
-/// <param name="Tables">Of each table what <see cref="ISmallTable.WriteDurable"/> wrote.</param>
+/// <summary>The on-disk record of the table state that must survive a full cluster restart.</summary>
+/// <param name="Place">The log position of the recorded state.</param>
+/// <param name="Tables">The output of <see cref="ISmallTable.WriteDurable"/> for each table.</param>
 public sealed record TableRecord(Place Place, IReadOnlyList<byte[]> Tables)
 {
-    /// <summary>Number of the rules for which they are written. A version that knows no such number cannot read a record that has one.</summary>
+    /// <summary>The protocol version in which the tables are encoded. A release that predates version numbers cannot read a record with a version above 0.</summary>
     public uint Rules { get; init; }
 
     public byte[] Encode()
@@ -20,7 +20,7 @@ public sealed record TableRecord(Place Place, IReadOnlyList<byte[]> Tables)
         return writer.ToArray();
     }
 
-    /// <summary>Null: these bytes are no record.</summary>
+    /// <summary>Parses a record, or returns null if the bytes are malformed.</summary>
     public static TableRecord? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Who hears whom, both ways, as a symmetric matrix over table positions.</summary>
+/// <summary>A symmetric matrix, indexed by node table position, of the node pairs that have two-way contact.</summary>
 internal sealed class HearingMatrix
 {
     private readonly ulong[] _rows = new ulong[NodeTable.Max];
@@ -18,11 +18,11 @@ internal sealed class HearingMatrix
     public void Clear() => Array.Clear(_rows);
 }
 
-/// <summary>The fixed rule that splits nodes into memberships: the best maximal clique, then the best of the rest, and so on.</summary>
-/// <remarks>Best = most votes, then most nodes, then lowest list of ids. The same matrix gives the same answer everywhere.</remarks>
+/// <summary>Partitions nodes into fully connected memberships by repeatedly removing the best maximal clique.</summary>
+/// <remarks>The best clique has the most votes, then the most nodes, then the lexicographically lowest ids. Every node computes the same result from the same matrix.</remarks>
 internal sealed class Cliques
 {
-    /// <summary>Steps of the search before it settles for a greedy answer; far beyond what real matrices of 64 nodes need.</summary>
+    /// <summary>The number of search steps after which the search falls back to a greedy result. Realistic 64-node matrices need far fewer.</summary>
     private const int StepsMax = 20_000;
 
     private readonly ulong[] _votes;
@@ -36,7 +36,7 @@ internal sealed class Cliques
         for (var i = 0; i < nodes; i++) _votes[i] = i < votes.Count ? votes[i] : 1;
     }
 
-    /// <summary>The membership that <paramref name="self"/> belongs to among <paramref name="nodes"/>.</summary>
+    /// <summary>Partitions <paramref name="nodes"/> and returns the membership that contains <paramref name="self"/>.</summary>
     public NodeSet Of(int self, NodeSet nodes, HearingMatrix matrix)
     {
         var rest = nodes.With(self);
@@ -48,7 +48,7 @@ internal sealed class Cliques
         }
     }
 
-    /// <summary>Sum of the votes of a set.</summary>
+    /// <summary>Returns the total votes of the nodes in a set.</summary>
     public ulong Votes(NodeSet nodes)
     {
         var sum = 0UL;
@@ -56,7 +56,7 @@ internal sealed class Cliques
         return sum;
     }
 
-    /// <summary>True when <paramref name="candidate"/> is a stronger membership than <paramref name="current"/>: more votes, or as many and more nodes.</summary>
+    /// <summary>Returns true if <paramref name="candidate"/> has more votes than <paramref name="current"/>, or equal votes and more nodes.</summary>
     public bool IsStronger(NodeSet candidate, NodeSet current)
     {
         var (mine, theirs) = (Votes(candidate), Votes(current));
@@ -72,7 +72,7 @@ internal sealed class Cliques
         return _best;
     }
 
-    // Bron and Kerbosch with a pivot: every maximal clique once.
+    // The Bron-Kerbosch algorithm with pivoting, which visits each maximal clique once.
     private void Extend(NodeSet clique, NodeSet candidates, NodeSet done, HearingMatrix matrix)
     {
         if (candidates.IsEmpty && done.IsEmpty)

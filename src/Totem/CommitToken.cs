@@ -2,23 +2,23 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>What one member of the ring to come has of its old ring.</summary>
-/// <param name="Old">The ring it last installed; <see cref="RingId.None"/> when it has none.</param>
-/// <param name="Aru">It has all old-ring frames up to here.</param>
-/// <param name="High">Highest old-ring frame it has.</param>
-/// <param name="Delivered">It delivered old-ring frames up to here in the regular view.</param>
-/// <param name="Owed">Nodes whose old-ring messages it must deliver since an earlier recovery was complete (I28).</param>
-/// <param name="HeldOut">Nodes it keeps out of memberships now.</param>
+/// <summary>The old-ring state that one member of a forming ring writes into the commit token.</summary>
+/// <param name="Old">The last ring that the member installed, or <see cref="RingId.None"/> if there is none.</param>
+/// <param name="Aru">The sequence number up to which the member has received all old-ring frames.</param>
+/// <param name="High">The highest old-ring sequence number that the member has received.</param>
+/// <param name="Delivered">The sequence number up to which the member delivered old-ring frames in the regular view.</param>
+/// <param name="Owed">The nodes whose old-ring messages the member must deliver because it completed an earlier recovery with them (I28).</param>
+/// <param name="HeldOut">The nodes that the member currently excludes from memberships.</param>
 internal readonly record struct OldRingState(RingId Old, Seq Aru, Seq High, Seq Delivered, NodeSet Owed, NodeSet HeldOut)
 {
-    /// <summary>More of <see cref="Owed"/>, which this node's table does not have. It hands them on: companions of that member have to hear of them. Null: none.</summary>
+    /// <summary>The nodes of <see cref="Owed"/> that are missing from this node's table, or null if there are none. They are forwarded because other members from the same old ring need them.</summary>
     public NodeId[]? OwedStrangers { get; init; }
 }
 
-/// <summary>Passes twice round the members of a ring to come: first it collects, then it spreads (TOCS'95, "Membership Protocol").</summary>
+/// <summary>The commit token, which circulates twice around a forming ring: first to collect each member's state, then to distribute it (TOCS'95, "Membership Protocol").</summary>
 internal sealed class CommitToken(NodeTable nodes)
 {
-    /// <summary>Largest commit token in bytes.</summary>
+    /// <summary>The maximum size of a commit token in bytes.</summary>
     public const int BytesMax = 64 + (NodeTable.Max * 2) + (NodeTable.Max * 88);
 
     private readonly ulong[] _boots = new ulong[NodeTable.Max];
@@ -26,26 +26,26 @@ internal sealed class CommitToken(NodeTable nodes)
     private readonly NodeSet[] _hears = new NodeSet[NodeTable.Max];
     private readonly OldRingState[] _states = new OldRingState[NodeTable.Max];
 
-    /// <summary>The ring to come.</summary>
+    /// <summary>The id of the ring being formed.</summary>
     public RingId Ring { get; set; }
 
-    /// <summary>Hops so far; up to N members collect, from N on they read.</summary>
+    /// <summary>The number of hops so far. With N members, the first N hops collect state and the remaining hops distribute it.</summary>
     public ushort Visits { get; set; }
 
     public NodeSet Members { get; private set; }
 
-    /// <summary>The table of whom it was read from.</summary>
+    /// <summary>The node table of the peer that sent this token.</summary>
     public TableMap SenderTable { get; private set; }
 
-    /// <summary>True once every member has written its part.</summary>
+    /// <summary>True once every member has written its old-ring state.</summary>
     public bool IsFilled => Visits >= Members.Count;
 
     public ulong Boot(int position) => _boots[position];
 
-    /// <summary>The gather epoch in which the member agreed.</summary>
+    /// <summary>Returns the gather epoch in which the member agreed to this membership.</summary>
     public uint Epoch(int position) => _epochs[position];
 
-    /// <summary>The row of the matrix the membership was computed from.</summary>
+    /// <summary>Returns the member's row of the connectivity matrix from which the membership was computed.</summary>
     public NodeSet Hears(int position) => _hears[position];
 
     public OldRingState State(int position) => _states[position];
@@ -94,7 +94,7 @@ internal sealed class CommitToken(NodeTable nodes)
         return writer.Length;
     }
 
-    // As many as there is room for in a table.
+    // Collects the obligated nodes that are missing from the local table, as many as fit in a table of maximum size.
     private NodeId[] Strangers()
     {
         var strangers = new List<NodeId>();
@@ -121,7 +121,7 @@ internal sealed class CommitToken(NodeTable nodes)
         return bits;
     }
 
-    /// <summary>Reads a commit token behind its kind byte. A member unknown here makes it unreadable: this node cannot be part of that ring.</summary>
+    /// <summary>Reads a commit token that follows its kind byte. Fails if a member is not configured locally, because this node cannot join such a ring.</summary>
     public bool TryRead(ReadOnlySpan<byte> bytes)
     {
         var reader = new PacketReader(bytes);

@@ -4,28 +4,28 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>View of the bytes of one numbered frame: a header and packed pieces of messages, or one encapsulated old-ring frame.</summary>
+/// <summary>A read-only view of one sequenced frame. After the header comes either a list of pieces (whole messages or fragments) or one encapsulated old-ring frame.</summary>
 /// <remarks>Layout, little-endian: kind 1, flags 1, sender 2, ring 18, seq 8, counter of the first piece's message 8, then pieces
 /// {flags 1, service 1, length 2, [fragment number 2, if part of a larger message], [total length 4, on its first fragment], bytes}.</remarks>
 internal readonly ref struct DataFrame
 {
-    /// <summary>Bytes before the pieces; also what encapsulation in recovery adds.</summary>
+    /// <summary>The size of the frame header in bytes, which is also the overhead of encapsulation during recovery.</summary>
     public const int HeaderBytes = 38;
 
-    /// <summary>Largest overhead of one piece.</summary>
+    /// <summary>The maximum size of a piece's header in bytes.</summary>
     public const int PieceBytesMax = 10;
 
-    /// <summary>Holds the end of a safe message: delivered only when stable.</summary>
+    /// <summary>Marks a frame that contains the end of a safe message. Such a frame is delivered only once all members have received it.</summary>
     public const byte SafeFlag = 1;
 
-    /// <summary>Carries a frame of an old ring.</summary>
+    /// <summary>Marks a frame that encapsulates a frame of an old ring.</summary>
     public const byte EncapsulatedFlag = 2;
 
     private const int SeqOffset = 22;
 
     private DataFrame(ReadOnlySpan<byte> bytes) => Bytes = bytes;
 
-    /// <summary>The whole frame.</summary>
+    /// <summary>The bytes of the whole frame, including the header.</summary>
     public ReadOnlySpan<byte> Bytes { get; }
 
     public byte Flags => Bytes[1];
@@ -43,13 +43,13 @@ internal readonly ref struct DataFrame
 
     public Seq Seq => new(BinaryPrimitives.ReadUInt64LittleEndian(Bytes[SeqOffset..]));
 
-    /// <summary>Counter of the message that the first piece belongs to.</summary>
+    /// <summary>The sender's message counter for the message that contains the first piece.</summary>
     public ulong FirstCounter => BinaryPrimitives.ReadUInt64LittleEndian(Bytes[30..]);
 
-    /// <summary>The pieces, or the encapsulated frame.</summary>
+    /// <summary>The bytes after the header: the pieces, or the encapsulated frame.</summary>
     public ReadOnlySpan<byte> Body => Bytes[HeaderBytes..];
 
-    /// <summary>Checks everything that can be checked without knowing the ring.</summary>
+    /// <summary>Parses a frame and performs all validation that does not depend on the ring.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out DataFrame frame)
     {
         frame = default;
@@ -58,7 +58,7 @@ internal readonly ref struct DataFrame
         if (read.Seq == Seq.None || read.Sender.Value == 0) return false;
         if (read.IsEncapsulated)
         {
-            // One level only: an old-ring frame is the original, never itself a wrapper.
+            // Encapsulation never nests: the inner frame must be an original frame.
             if (read.IsSafe || !TryRead(read.Body, out var inner) || inner.IsEncapsulated) return false;
         }
         else
@@ -75,7 +75,7 @@ internal readonly ref struct DataFrame
         return true;
     }
 
-    /// <summary>A frame known to be well-formed: it was checked when it was stored.</summary>
+    /// <summary>Wraps a frame without validation. Use this only for frames that were validated when they were stored.</summary>
     public static DataFrame Trusted(ReadOnlySpan<byte> bytes) => new(bytes);
 
     /// <summary>Writes the header; pieces follow at <see cref="HeaderBytes"/>.</summary>
@@ -98,7 +98,7 @@ internal readonly ref struct Piece(byte flags, byte service, ushort fragment, ui
     public const byte LastFlag = 2;
     public const byte SafeFlag = 4;
 
-    /// <summary>The rest of the frame is padding: frames of one burst have one size, so that the network stack can cut them from one buffer.</summary>
+    /// <summary>Marks the rest of the frame as padding. Frames in one burst have equal size so that UDP segmentation offload can send them from one buffer.</summary>
     public const byte PaddingFlag = 8;
 
     public bool IsFirst => (flags & FirstFlag) != 0;
@@ -111,26 +111,26 @@ internal readonly ref struct Piece(byte flags, byte service, ushort fragment, ui
 
     public byte Service => service;
 
-    /// <summary>Number of the fragment in its message, from 0.</summary>
+    /// <summary>The zero-based index of the fragment within its message.</summary>
     public ushort Fragment => fragment;
 
-    /// <summary>Length of the whole message; only on its first fragment.</summary>
+    /// <summary>The length of the whole message. Set only on the first fragment.</summary>
     public uint Total => total;
 
     public ReadOnlySpan<byte> Payload { get; } = payload;
 }
 
-/// <summary>Walks the pieces of a frame body.</summary>
+/// <summary>Iterates over the pieces in a frame body.</summary>
 internal ref struct PieceReader(ReadOnlySpan<byte> body)
 {
     private const byte WholeFlags = Piece.FirstFlag | Piece.LastFlag;
 
     private ReadOnlySpan<byte> _rest = body;
 
-    /// <summary>True when the body does not parse.</summary>
+    /// <summary>True if the body failed to parse.</summary>
     public bool IsMalformed { get; private set; }
 
-    // Every node does this twice for every message, so the header is read in one go, without a PacketReader.
+    // Hot path: every node runs this twice per message, so it reads the header directly instead of using a PacketReader.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryNext(out Piece piece)
     {

@@ -1,15 +1,15 @@
 namespace Membership.Totem;
 
-/// <summary>How many bytes a node may multicast at a visit (TOCS'95, "Flow Control", in bytes; deviation D4). Pure arithmetic.</summary>
+/// <summary>Computes how many bytes a node may multicast during a token visit. This is the flow control of TOCS'95, counted in bytes (deviation D4).</summary>
 internal sealed class FlowControl(int windowBytes, int visitBytes)
 {
     private uint _sentBefore;
     private uint _backlogBefore;
 
-    /// <summary>Least a busy node may send, so that a small share still moves.</summary>
+    /// <summary>The minimum fair share in bytes, so that a node with a small backlog still makes progress.</summary>
     public const int ShareBytesMin = 4096;
 
-    /// <summary>Bytes this visit may send: its own limit, what the window leaves, and a share by backlog.</summary>
+    /// <summary>Returns the bytes that this visit may send: the minimum of the per-visit limit, the unused window, and a share proportional to this node's backlog.</summary>
     public int Allowance(uint flowBytes, uint tokenBacklog, int backlog)
     {
         var others = flowBytes - Math.Min(flowBytes, _sentBefore);
@@ -19,7 +19,7 @@ internal sealed class FlowControl(int windowBytes, int visitBytes)
         return (int)Math.Min(Math.Min(visitBytes, free), share);
     }
 
-    /// <summary>Bytes multicast in the rotation that ends with this visit.</summary>
+    /// <summary>Records this visit's bytes and returns the total multicast in the rotation that ends with this visit.</summary>
     public uint FlowAfter(uint flowBytes, int sent)
     {
         var others = flowBytes - Math.Min(flowBytes, _sentBefore);
@@ -27,7 +27,7 @@ internal sealed class FlowControl(int windowBytes, int visitBytes)
         return others + _sentBefore;
     }
 
-    /// <summary>The backlog to write on the token, with this node's part renewed.</summary>
+    /// <summary>Returns the total backlog to write into the token, with this node's contribution updated.</summary>
     public uint BacklogAfter(uint tokenBacklog, int backlog)
     {
         var others = tokenBacklog - Math.Min(tokenBacklog, _backlogBefore);
@@ -35,7 +35,7 @@ internal sealed class FlowControl(int windowBytes, int visitBytes)
         return (uint)Math.Min(uint.MaxValue, (ulong)others + _backlogBefore);
     }
 
-    /// <summary>A new ring starts from nothing.</summary>
+    /// <summary>Clears the state for a new ring.</summary>
     public void Reset() => _sentBefore = _backlogBefore = 0;
 
     private ulong TotalBacklog(uint tokenBacklog, int backlog) =>

@@ -2,80 +2,80 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>What the ring asks for and reports. Executed, or queued in order, before the next input is fed.</summary>
+/// <summary>The outputs of the ring protocol. The host executes them, or queues them in order, before it supplies the next input.</summary>
 public interface ITotemEffects
 {
-    /// <summary>Send one packet to every node of the set (not to self).</summary>
+    /// <summary>Sends a packet to every node in the set except this node.</summary>
     void Send(NodeSet targets, ReadOnlySpan<byte> packet);
 
-    /// <summary>Send one packet to the node at a table position only (tokens).</summary>
+    /// <summary>Sends a packet, such as a token, to the single node at a table position.</summary>
     void SendTo(int target, ReadOnlySpan<byte> packet);
 
-    /// <summary>Hand everything queued to the network now (before the tail of an accelerated visit, and at the end of each input).</summary>
+    /// <summary>Transmits all queued packets now. Called at the end of each input, and before the frames that an accelerated visit sends after the token.</summary>
     void Flush();
 
-    /// <summary>A message in its place of the order. The payload is valid during the call only.</summary>
+    /// <summary>Delivers a message in total order. The payload is valid only during the call.</summary>
     void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload);
 
-    /// <summary>A view in its place of the order.</summary>
+    /// <summary>Delivers a view, totally ordered with the messages.</summary>
     void InstallView(View view);
 
-    /// <summary>Every member has been in this ring after <paramref name="since"/>: the moment at which this node handed over the token that has come back to it. Never the moment of its return: it may have lain in a socket for as long as this node slept.</summary>
+    /// <summary>Reports that every member was in this ring at some time after <paramref name="since"/>, when this node forwarded the token that has now returned. The time of the return would be unsafe, because the token may have waited in a socket buffer while this node stalled.</summary>
     void RingConfirmed(RingId ring, Instant since);
 
-    /// <summary>An accepted message of this node was never ordered and will be delivered nowhere (only when the node leaves). An ordered one that is not yet delivered here when the node stops may still be delivered by others: nothing is said of it.</summary>
+    /// <summary>Reports that an accepted local message was never ordered and will not be delivered anywhere. This happens only when the node leaves. A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.</summary>
     void Failed(ulong counter);
 
-    /// <summary>Make ring sequences up to <paramref name="upTo"/> durable, then call <c>OnReserved</c>. At most one request is under way.</summary>
+    /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>. The host then calls <c>OnReserved</c>. At most one request is outstanding.</summary>
     void Reserve(ulong upTo);
 
-    /// <summary>Who the ring neighbours are now (they get heartbeats and tripwires).</summary>
+    /// <summary>Reports the current ring neighbours, which are monitored with frequent heartbeats and tripwire connections.</summary>
     void Neighbours(NodeSet neighbours);
 
-    /// <summary>The ring suspects somebody: probe every member not heard lately.</summary>
+    /// <summary>Reports a suspected failure, so that the link layer probes every member that has been silent recently.</summary>
     void Suspect();
 
-    /// <summary>Something an operator or a trace wants to know.</summary>
+    /// <summary>Reports a diagnostic event for logs and traces.</summary>
     void Fact(TotemFact fact);
 
-    /// <summary>The node has left: the host may stop it.</summary>
+    /// <summary>Reports that the node has left the ring, so the host may stop it.</summary>
     void Left();
 }
 
-/// <summary>Things worth a line in a log or trace.</summary>
+/// <summary>A diagnostic event of the ring protocol, for logs and traces.</summary>
 public abstract record TotemFact
 {
     private TotemFact()
     {
     }
 
-    /// <summary>The state machine changed its state.</summary>
+    /// <summary>The protocol moved from one state to another.</summary>
     public sealed record StateChanged(TotemState From, TotemState To, RingId Ring) : TotemFact;
 
-    /// <summary>Gather was entered; <c>Peer</c> names who caused it where somebody did.</summary>
+    /// <summary>The node entered the Gather state. <c>Peer</c> is the node that caused it, if any.</summary>
     public sealed record Gathering(GatherReason Reason, NodeId? Peer, RingId Ring, TimeSpan SinceToken) : TotemFact;
 
-    /// <summary>All of a set agreed; the representative sends the commit token.</summary>
+    /// <summary>All proposed members reached consensus, and the representative is sending the commit token.</summary>
     public sealed record Consensus(RingId Ring, NodeSet Members) : TotemFact;
 
-    /// <summary>This node takes part in forming a ring; <c>Proposal</c> is the membership it computed itself.</summary>
+    /// <summary>This node accepted a commit token. <c>Proposal</c> is the membership that it computed itself.</summary>
     public sealed record Committing(RingId Ring, NodeSet Members, NodeSet Proposal) : TotemFact;
 
-    /// <summary>A commit token was refused because this node computes another membership.</summary>
+    /// <summary>This node rejected a commit token because it computed a different membership.</summary>
     public sealed record CommitRefused(RingId Ring, NodeSet Proposed, NodeSet Mine) : TotemFact;
 
-    /// <summary>Old-ring messages queued for the others.</summary>
+    /// <summary>This node queued old-ring frames for retransmission during recovery.</summary>
     public sealed record Recovering(RingId Ring, RingId Old, int Frames) : TotemFact;
 
-    /// <summary>A node is kept out until it has been steady for a while.</summary>
+    /// <summary>A flapping node is excluded from the ring until it has been stable for the given time.</summary>
     public sealed record HeldOut(NodeId Peer, TimeSpan For) : TotemFact;
 
-    /// <summary>This node was not scheduled for a while.</summary>
+    /// <summary>This node stalled: it was not scheduled for the given time.</summary>
     public sealed record Stalled(TimeSpan For, bool Rejoins) : TotemFact;
 
-    /// <summary>An authentic packet of a peer makes no sense; it was dropped.</summary>
+    /// <summary>An authenticated packet from a peer was malformed and was dropped.</summary>
     public sealed record Malformed(NodeId Peer, string What) : TotemFact;
 
-    /// <summary>A member does not receive what the others have; the group leaves it out.</summary>
+    /// <summary>A member persistently fails to receive frames that the others have, so the ring excludes it.</summary>
     public sealed record FailedToReceive(NodeId Peer, Seq Aru) : TotemFact;
 }
