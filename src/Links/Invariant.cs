@@ -43,7 +43,7 @@ public readonly struct InvariantFigures
 }
 
 /// <summary>Thrown when an invariant is violated. The node must stop and report the invariant's id.</summary>
-public sealed class InvariantBrokenException(string id, string figures) : Exception($"invariant {id} is broken: {figures}; see docs/protocol/invariants.md")
+public sealed class InvariantBrokenException(string id, string figures) : Exception($"invariant {id} was violated: {figures}; see docs/protocol/invariants.md")
 {
     /// <summary>The invariant's id in docs/protocol/invariants.md.</summary>
     public string Id { get; } = id;

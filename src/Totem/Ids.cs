@@ -3,13 +3,13 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Number of a frame on one ring. 64 bits never wrap. 0 is "nothing yet"; the first frame of a ring is 1.</summary>
+/// <summary>The sequence number of a frame on one ring. The first frame is 1, and 0 means none. The 64-bit value never wraps.</summary>
 public readonly record struct Seq(ulong Value) : IComparable<Seq>
 {
-    /// <summary>Before the first frame.</summary>
+    /// <summary>The value that precedes the first frame.</summary>
     public static readonly Seq None;
 
-    /// <summary>The number after this one.</summary>
+    /// <summary>The next sequence number.</summary>
     public Seq Next => new(Value + 1);
 
     public int CompareTo(Seq other) => Value.CompareTo(other.Value);
@@ -22,46 +22,46 @@ public readonly record struct Seq(ulong Value) : IComparable<Seq>
 
     public static bool operator >=(Seq left, Seq right) => left.Value >= right.Value;
 
-    /// <summary>How many frames <paramref name="end"/> is after <paramref name="start"/>; zero when it is not.</summary>
+    /// <summary>Returns the number of frames from <paramref name="start"/> to <paramref name="end"/>, or zero if the end is not after the start.</summary>
     public static ulong Distance(Seq start, Seq end) => end.Value > start.Value ? end.Value - start.Value : 0;
 
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>Identity of a ring, for ever: sequence, representative (lowest member) and the representative's boot.</summary>
-/// <remarks>The sequence rises along every node's life, across restarts; the incarnation keeps ids unique even when a disk is lost.</remarks>
+/// <summary>The globally unique id of a ring: its representative (the member with the lowest id), its ring sequence number and the representative's incarnation.</summary>
+/// <remarks>Ring sequence numbers increase on every node, even across restarts. The incarnation keeps ids unique even if a node loses its disk.</remarks>
 public readonly record struct RingId(NodeId Representative, ulong Sequence, ulong Incarnation)
 {
-    /// <summary>No ring.</summary>
+    /// <summary>The value that denotes no ring.</summary>
     public static readonly RingId None;
 
-    /// <summary>representative.sequence-hex.incarnation (8 hex), as design fixes it for scripts.</summary>
+    /// <summary>Formats the id as representative.sequence.incarnation, with the sequence in hex and 8 hex digits of the incarnation. Scripts depend on this format.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Representative.Value}.{Sequence:x}.{(uint)(Incarnation >> 32):x8}");
 }
 
-/// <summary>Identity of a view: of a regular one the ring; of a transitional one the ring it leads to and the ring it comes from.</summary>
+/// <summary>The id of a view. A regular view is identified by its ring, and a transitional view by the new ring and the old ring.</summary>
 public readonly record struct ViewId(RingId Ring, RingId Old)
 {
     /// <summary>True for a transitional view.</summary>
     public bool IsTransitional => Old != RingId.None;
 
-    /// <summary>The id of a regular view.</summary>
+    /// <summary>Creates the id of a ring's regular view.</summary>
     public static ViewId Regular(RingId ring) => new(ring, RingId.None);
 
-    /// <summary>The ring id, or <c>t:NEW/OLD</c>.</summary>
+    /// <summary>Formats a regular view as its ring id and a transitional view as <c>t:NEW/OLD</c>.</summary>
     public override string ToString() => IsTransitional ? $"t:{Ring}/{Old}" : Ring.ToString();
 }
 
-/// <summary>A member of a view: a node and the boot of its daemon.</summary>
+/// <summary>A member of a view, identified by its node id and the incarnation of its daemon.</summary>
 public readonly record struct ViewMember(NodeId Node, ulong Boot);
 
-/// <summary>One configuration of the ring as delivered to the application, in one order with the messages.</summary>
-/// <param name="Id">Unique for ever.</param>
-/// <param name="Members">Ascending by node.</param>
-/// <param name="Previous">The view before it at this node; null for the first.</param>
-/// <param name="Joined">Of a regular view: members that did not come along from this node's previous view (an incarnation counts, not a number).</param>
-/// <param name="Left">Of a transitional view: members of the regular view before it that do not come along.</param>
+/// <summary>A membership view (a configuration in the Totem paper), delivered to the application in total order with the messages.</summary>
+/// <param name="Id">The globally unique view id.</param>
+/// <param name="Members">The members, in ascending node order.</param>
+/// <param name="Previous">The preceding view on this node, or null for the first view.</param>
+/// <param name="Joined">In a regular view, the members that did not continue from this node's previous view. A restarted node counts as a new member.</param>
+/// <param name="Left">In a transitional view, the members of the preceding regular view that do not continue.</param>
 public sealed record View(
     ViewId Id,
     IReadOnlyList<ViewMember> Members,
@@ -69,68 +69,68 @@ public sealed record View(
     IReadOnlyList<ViewMember> Joined,
     IReadOnlyList<ViewMember> Left)
 {
-    /// <summary>Of a transitional view: those of <see cref="Left"/> that said here that they leave. A member that did not hear them does not list them.</summary>
+    /// <summary>In a transitional view, the members of <see cref="Left"/> whose leave announcement reached this node. The list can differ between nodes.</summary>
     public IReadOnlyList<ViewMember> LeftCleanly { get; init; } = [];
 
     /// <summary>True for a transitional view.</summary>
     public bool Transitional => Id.IsTransitional;
 
-    /// <summary>The ring sequence in decimal: what status calls the view's number.</summary>
+    /// <summary>The ring sequence number, which status output shows as the view number.</summary>
     public ulong Number => Id.Ring.Sequence;
 }
 
 /// <summary>The two delivery guarantees.</summary>
 public enum DeliveryLevel
 {
-    /// <summary>In the one total order.</summary>
+    /// <summary>The message is delivered in total order.</summary>
     Agreed,
 
-    /// <summary>In the one total order, and only once every member of the view is known to have it.</summary>
+    /// <summary>The message is delivered in total order, and only after every member of the view is known to have received it.</summary>
     Safe,
 }
 
-/// <summary>Who waits for a message, as far as its sender knows. It decides only how soon the token moves: order and guarantees are the same for all three.</summary>
+/// <summary>The sender's latency hint for a message. It affects only how soon the token moves on, never the order or the delivery guarantee.</summary>
 public enum WhoWaits
 {
-    /// <summary>Any member may.</summary>
+    /// <summary>Any member may be waiting for the message.</summary>
     Anybody,
 
-    /// <summary>Only its sender does. The others may deliver it some milliseconds later.</summary>
+    /// <summary>Only the sender is waiting for the message. Other members may deliver it a few milliseconds later.</summary>
     Sender,
 
-    /// <summary>Nobody does. It may wait some milliseconds for the next message of its sender.</summary>
+    /// <summary>No member is waiting for the message. It may be delayed a few milliseconds to share a frame with the sender's next message.</summary>
     Nobody,
 }
 
-/// <summary>Where a delivered message stands in the order. Its payload comes beside it.</summary>
-/// <param name="Ring">The ring that ordered it.</param>
-/// <param name="Seq">Number of its (last) frame on that ring.</param>
-/// <param name="Index">Place in that frame, from 0.</param>
-/// <param name="Sender">Originating node.</param>
-/// <param name="SenderBoot">Short boot id of the sender.</param>
-/// <param name="Counter">The sender's own count of its messages of this boot, from 1.</param>
-/// <param name="Level">Guarantee asked for.</param>
-/// <param name="Service">Which layer above it is for; 0 = raw ring.</param>
+/// <summary>The metadata and total order position of a delivered message. The payload is passed separately.</summary>
+/// <param name="Ring">The ring that ordered the message.</param>
+/// <param name="Seq">The sequence number of the frame that contains the message or its last fragment.</param>
+/// <param name="Index">The zero-based index of the message within that frame.</param>
+/// <param name="Sender">The originating node.</param>
+/// <param name="SenderBoot">The sender's short incarnation id.</param>
+/// <param name="Counter">The sender's message counter, which starts at 1 in each incarnation.</param>
+/// <param name="Level">The requested delivery guarantee.</param>
+/// <param name="Service">The id of the upper layer that receives the message, or 0 for a raw ring message.</param>
 public readonly record struct Delivery(
     RingId Ring, Seq Seq, int Index, NodeId Sender, ulong SenderBoot, ulong Counter, DeliveryLevel Level, byte Service);
 
-/// <summary>Answer to a submit.</summary>
+/// <summary>The outcome of submitting a message to the ring.</summary>
 public enum SubmitStatus
 {
-    /// <summary>Taken: it will be delivered here, or <see cref="ITotemEffects.Failed"/> is called for it.</summary>
+    /// <summary>The message was queued. It will be delivered on this node or reported through <see cref="ITotemEffects.Failed"/>.</summary>
     Accepted,
 
-    /// <summary>Longer than <see cref="TotemOptions.MessageBytesMax"/>.</summary>
+    /// <summary>The message exceeds <see cref="TotemOptions.MessageBytesMax"/>.</summary>
     TooLarge,
 
-    /// <summary>The send queue is at its limit; try again after deliveries.</summary>
+    /// <summary>The send queue is full. Retry after further deliveries.</summary>
     QueueFull,
 
     /// <summary>The node is leaving or has not started.</summary>
     NotRunning,
 }
 
-/// <summary>Answer to a submit: the counter is the message's identity at this boot; 0 when it was not accepted.</summary>
+/// <summary>The result of submitting a message. The counter identifies the message within this incarnation, and is 0 if it was rejected.</summary>
 public readonly record struct SubmitResult(SubmitStatus Status, ulong Counter);
 
 /// <summary>The four states of the protocol (TOCS'95, "The Membership Protocol").</summary>
@@ -139,17 +139,17 @@ public enum TotemState
     /// <summary>The token circulates and messages are ordered.</summary>
     Operational,
 
-    /// <summary>Agreeing on who forms the next ring.</summary>
+    /// <summary>The nodes exchange Join messages to agree on the members of the next ring.</summary>
     Gather,
 
-    /// <summary>The commit token collects what each member has of its old ring.</summary>
+    /// <summary>The commit token collects each member's old-ring state.</summary>
     Commit,
 
     /// <summary>Old-ring messages are exchanged on the new ring.</summary>
     Recovery,
 }
 
-/// <summary>Why a node entered Gather.</summary>
+/// <summary>The reason why a node entered the Gather state.</summary>
 public enum GatherReason
 {
     Started,
@@ -167,9 +167,9 @@ public enum GatherReason
     OwnStall,
     NewInformation,
 
-    /// <summary>What the others must know waits behind other messages of this node. A new ring voids what they go by.</summary>
+    /// <summary>An urgent message is stuck behind this node's other messages. Forming a new ring invalidates the outdated information on which the other members rely.</summary>
     Unheard,
 
-    /// <summary>This node, or what the links to a member need, was given another configuration.</summary>
+    /// <summary>A configuration change altered this node's node list or ended its link session with a member.</summary>
     Reconfigured,
 }

@@ -2,40 +2,40 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Whom a node has two-way contact with, by its own word.</summary>
-/// <param name="Boot">Short boot id of the node.</param>
-/// <param name="Version">Rises with each change at this boot; the newest wins.</param>
-/// <param name="Hears">Itself included.</param>
+/// <summary>One node's row of the connectivity matrix, as reported by that node.</summary>
+/// <param name="Boot">The node's short incarnation id.</param>
+/// <param name="Version">A counter that increases with each change within the incarnation. The highest version wins.</param>
+/// <param name="Hears">The nodes with which the node has two-way contact, including itself.</param>
 internal readonly record struct HearingRow(ulong Boot, uint Version, NodeSet Hears);
 
-/// <summary>What its sender proposes and knows while it gathers (deviations D7, D8). One instance is reused per direction.</summary>
-/// <remarks>Sets travel as bits over an id list of their own, so that they survive different tables on both sides.</remarks>
+/// <summary>The Join message of the Gather state: the sender's proposed membership and all connectivity rows that it knows (deviations D7, D8). One instance is reused for sending and one for receiving.</summary>
+/// <remarks>Node sets are bitmasks over an id list that is included in the message, so sender and receiver may have different node tables.</remarks>
 internal sealed class JoinMessage(NodeTable nodes)
 {
-    /// <summary>Largest Join in bytes.</summary>
+    /// <summary>The maximum size of a Join message in bytes.</summary>
     public const int BytesMax = 64 + (NodeTable.Max * 2) + (NodeTable.Max * 21);
 
     private readonly HearingRow[] _rows = new HearingRow[NodeTable.Max];
 
-    /// <summary>Counts how often the sender began to gather at this boot.</summary>
+    /// <summary>The sender's gather epoch: the number of times that its current incarnation has started gathering.</summary>
     public uint Epoch { get; set; }
 
-    /// <summary>The ring the sender last installed; <see cref="RingId.None"/> before its first.</summary>
+    /// <summary>The last ring that the sender installed, or <see cref="RingId.None"/> if there is none.</summary>
     public RingId Ring { get; set; }
 
-    /// <summary>Highest ring sequence the sender knows of.</summary>
+    /// <summary>The highest ring sequence number known to the sender.</summary>
     public ulong RingSequenceMax { get; set; }
 
     /// <summary>The membership the sender proposes.</summary>
     public NodeSet Proposal { get; set; }
 
-    /// <summary>The proposal has more members than this node knows: nobody here can agree to it.</summary>
+    /// <summary>True if the proposal contains nodes that are missing from the local node table, so this node cannot agree to it.</summary>
     public bool ProposesStrangers { get; private set; }
 
-    /// <summary>Nodes of this node's table that the sender's table has too.</summary>
+    /// <summary>The nodes that are in both the local node table and the sender's.</summary>
     public NodeSet Known { get; private set; }
 
-    /// <summary>Nodes that <see cref="Row"/> has something for.</summary>
+    /// <summary>The nodes for which <see cref="Row"/> has a connectivity row.</summary>
     public NodeSet Rows { get; private set; }
 
     public HearingRow Row(int position) => _rows[position];
@@ -71,7 +71,7 @@ internal sealed class JoinMessage(NodeTable nodes)
         return writer.Length;
     }
 
-    /// <summary>Reads a Join behind its kind byte.</summary>
+    /// <summary>Reads a Join message that follows its kind byte.</summary>
     public bool TryRead(ReadOnlySpan<byte> bytes)
     {
         var reader = new PacketReader(bytes);
@@ -97,9 +97,9 @@ internal sealed class JoinMessage(NodeTable nodes)
         return reader.IsComplete;
     }
 
-    /// <param name="writer">Of the message.</param>
+    /// <param name="writer">The writer of the packet.</param>
     /// <param name="nodes">This node's table.</param>
-    /// <param name="strangers">Nodes of others' tables that the message speaks of too.</param>
+    /// <param name="strangers">Additional nodes, missing from this node's table, to which the packet refers.</param>
     internal static void WriteTable(ref PacketWriter writer, NodeTable nodes, ReadOnlySpan<NodeId> strangers = default)
     {
         writer.Byte((byte)(nodes.Count + strangers.Length));
@@ -108,7 +108,7 @@ internal sealed class JoinMessage(NodeTable nodes)
     }
 }
 
-/// <summary>Translates sets over another node's table into sets over this node's own.</summary>
+/// <summary>Translates node sets from another node's table positions to this node's.</summary>
 internal readonly struct TableMap
 {
     private readonly sbyte[] _positions;
@@ -118,7 +118,7 @@ internal readonly struct TableMap
 
     public int Count => _positions.Length;
 
-    /// <summary>Nodes that both tables have.</summary>
+    /// <summary>The nodes that are in both tables.</summary>
     public NodeSet Known => Translate(ulong.MaxValue);
 
     public bool TryPosition(int index, out int position)
@@ -138,7 +138,7 @@ internal readonly struct TableMap
         return set;
     }
 
-    /// <summary>Those of a set that this node's own table does not have.</summary>
+    /// <summary>Returns the nodes of a set that are missing from this node's table.</summary>
     public NodeId[] Strangers(ulong bits)
     {
         var strangers = new List<NodeId>();

@@ -1,13 +1,13 @@
 namespace Membership.Totem;
 
-/// <summary>Delays the next merge after one that changed nothing: 1 s, doubling to 30 s.</summary>
+/// <summary>Exponential backoff for merges that leave the membership unchanged: 1 s, doubling up to 30 s.</summary>
 internal static class MergeBackoff
 {
-    /// <summary>The delay after the first fruitless merge.</summary>
+    /// <summary>The delay after the first unsuccessful merge.</summary>
     public static readonly TimeSpan Min = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan Max = TimeSpan.FromSeconds(30);
 
-    /// <summary>The delay that follows <paramref name="current"/>, which is zero before the first fruitless merge.</summary>
+    /// <summary>Returns the delay that follows <paramref name="current"/>, which is zero before the first unsuccessful merge.</summary>
     public static TimeSpan After(TimeSpan current) => TimeSpan.FromTicks(Math.Clamp(2 * current.Ticks, Min.Ticks, Max.Ticks));
 }

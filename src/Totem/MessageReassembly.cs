@@ -2,11 +2,11 @@ using System.Buffers;
 
 namespace Membership.Totem;
 
-/// <summary>Puts the fragments of one originator's large messages together again. Whole messages only ever come out.</summary>
-/// <remarks>Memory grows with what has arrived, never with what was announced; at most <c>bytesMax</c>.</remarks>
+/// <summary>Reassembles the fragmented messages of one sender. Only complete messages are returned.</summary>
+/// <remarks>The buffer grows with the bytes received, not with the announced length, and a message is limited to <c>bytesMax</c>.</remarks>
 internal sealed class MessageReassembly(int bytesMax)
 {
-    /// <summary>So much stays for the next message: growing anew for each would copy it twice.</summary>
+    /// <summary>The largest buffer that is retained for the next message. Regrowing the buffer for each message would copy the message twice.</summary>
     private const int KeptBytesMax = 128 * 1024;
 
     private byte[] _buffer = [];
@@ -18,7 +18,7 @@ internal sealed class MessageReassembly(int bytesMax)
     /// <summary>The message that <see cref="Add"/> completed; valid until the next call.</summary>
     public ReadOnlySpan<byte> Message => _buffer.AsSpan(0, _length);
 
-    /// <summary>Takes one fragment; true when it completes its message. A fragment that does not continue what came before is dropped with it.</summary>
+    /// <summary>Adds a fragment and returns true if it completes its message. An out-of-sequence fragment is dropped together with the partial message.</summary>
     public bool Add(ulong counter, in Piece piece)
     {
         if (piece.IsFirst)
@@ -50,7 +50,7 @@ internal sealed class MessageReassembly(int bytesMax)
         return isComplete;
     }
 
-    /// <summary>Forgets a message that will not be completed, and the memory of a large one.</summary>
+    /// <summary>Discards the current message and returns an oversized buffer to the pool.</summary>
     public void Reset()
     {
         if (_buffer.Length > KeptBytesMax)

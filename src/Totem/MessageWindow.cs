@@ -2,17 +2,17 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Memory for one frame. It knows its size class: by the time it is given back its array has left the processor's cache.</summary>
+/// <summary>A pooled buffer for one frame. It stores its size class, because reading the array's length on return would cause a CPU cache miss.</summary>
 internal readonly record struct FrameBuffer(byte[] Bytes, int Class);
 
-/// <summary>Buffers for frames, by size class; grown on demand, never shrunk below what was once in use.</summary>
-/// <remarks>Bounded by the windows that rent from it.</remarks>
+/// <summary>A pool of frame buffers in several size classes. It grows on demand and never shrinks.</summary>
+/// <remarks>The capacities of the message windows that rent from the pool bound its size.</remarks>
 internal sealed class FramePool
 {
     private static readonly int[] Classes = [512, 2048, 9216, 65536];
     private readonly Stack<FrameBuffer>[] _free = [new(), new(), new(), new()];
 
-    /// <summary>A buffer of at least <paramref name="bytes"/>; the caller returns it.</summary>
+    /// <summary>Rents a buffer of at least <paramref name="bytes"/> bytes. The caller must return it.</summary>
     public FrameBuffer Rent(int bytes)
     {
         for (var i = 0; i < Classes.Length; i++)
@@ -21,43 +21,43 @@ internal sealed class FramePool
             return _free[i].TryPop(out var buffer) ? buffer : new FrameBuffer(GC.AllocateUninitializedArray<byte>(Classes[i]), i);
         }
 
-        throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"a frame has at most {Classes[^1]} bytes");
+        throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"a frame must be at most {Classes[^1]} bytes long");
     }
 
     public void Return(FrameBuffer buffer) => _free[buffer.Class].Push(buffer);
 }
 
-/// <summary>The frames of one ring that are not yet known to be at every member, by number. Pure structure.</summary>
-/// <remarks>Holds numbers above <see cref="Released"/> and at most <c>capacity</c> above it; what is outside is refused, never stored.</remarks>
+/// <summary>Stores one ring's frames by sequence number until they are delivered locally and known to be at every member.</summary>
+/// <remarks>The window covers the <c>capacity</c> sequence numbers above <see cref="Released"/>. Frames outside that range are rejected.</remarks>
 internal sealed class MessageWindow(int capacity, FramePool pool)
 {
     private readonly Slot[] _slots = new Slot[capacity];
     private readonly ulong _mask = (ulong)capacity - 1;
 
-    /// <summary>Frames up to this number are gone: every member has them and they are delivered here.</summary>
+    /// <summary>The sequence number up to which frames have been freed, because they are stable and locally delivered.</summary>
     public Seq Released { get; private set; }
 
-    /// <summary>All received up to: the highest number without a gap below it.</summary>
+    /// <summary>The "all received up to" sequence number: no frame up to it is missing.</summary>
     public Seq Aru { get; private set; }
 
-    /// <summary>Highest number stored.</summary>
+    /// <summary>The highest sequence number stored so far.</summary>
     public Seq High { get; private set; }
 
-    /// <summary>Frames delivered up to this number.</summary>
+    /// <summary>The sequence number up to which frames have been delivered.</summary>
     public Seq Delivered { get; private set; }
 
-    /// <summary>Every member has the frames up to this number.</summary>
+    /// <summary>The sequence number up to which every member is known to have all frames.</summary>
     public Seq Stable { get; private set; }
 
-    /// <summary>True when a frame of this number can be stored.</summary>
+    /// <summary>Returns true if the sequence number is inside the window.</summary>
     public bool Fits(Seq seq) => seq > Released && seq.Value - Released.Value <= (ulong)capacity;
 
     public bool Contains(Seq seq) => seq > Released && seq <= High && _slots[seq.Value & _mask].Bytes is not null;
 
-    /// <summary>True when the frame is stored here or was and is released.</summary>
+    /// <summary>Returns true if the frame has been received, whether it is still stored or already released.</summary>
     public bool Has(Seq seq) => seq <= Aru || Contains(seq);
 
-    /// <summary>Bytes of a stored frame.</summary>
+    /// <summary>Gets the bytes of a stored frame.</summary>
     public ReadOnlySpan<byte> this[Seq seq]
     {
         get
@@ -68,7 +68,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         }
     }
 
-    /// <summary>Copies a frame in; false when it is already there or does not fit.</summary>
+    /// <summary>Stores a copy of a frame. Returns false if the frame is a duplicate or lies outside the window.</summary>
     public bool TryAdd(Seq seq, ReadOnlySpan<byte> frame)
     {
         if (!Fits(seq) || Has(seq)) return false;
@@ -78,7 +78,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         return true;
     }
 
-    /// <summary>Takes over a buffer rented from the pool (a frame of this node's own).</summary>
+    /// <summary>Stores a frame without copying it and takes ownership of its pooled buffer. Used for locally created frames.</summary>
     public void Put(Seq seq, FrameBuffer buffer, int length)
     {
         Invariant.Holds(Fits(seq) && !Has(seq), "TOTEM-2", $"{seq}, released {Released}, high {High}");
@@ -95,7 +95,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         Delivered = seq;
     }
 
-    /// <summary>Every member has the frames up to <paramref name="stable"/>; frees those that are delivered too.</summary>
+    /// <summary>Records that every member has the frames up to <paramref name="stable"/>, and frees those that have been delivered.</summary>
     public void Release(Seq stable)
     {
         if (stable > Stable) Stable = stable;
@@ -107,7 +107,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         }
     }
 
-    /// <summary>First missing number after <paramref name="after"/> and how many are missing in a row, not beyond <paramref name="last"/>.</summary>
+    /// <summary>Finds the first run of missing frames after <paramref name="after"/> and up to <paramref name="last"/>. Returns false if none is missing.</summary>
     public bool TryMissing(Seq after, Seq last, out SeqRange missing)
     {
         missing = default;
@@ -120,7 +120,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         return true;
     }
 
-    /// <summary>Forgets everything: the window of a new ring.</summary>
+    /// <summary>Frees all frames and resets the window for a new ring.</summary>
     public void Clear()
     {
         for (var seq = Released.Next; seq <= High; seq = seq.Next) Free(seq);

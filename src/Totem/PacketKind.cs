@@ -1,26 +1,26 @@
 namespace Membership.Totem;
 
-/// <summary>First byte of each packet of the ring (docs/protocol/wire.md).</summary>
+/// <summary>The type of a ring protocol packet, stored in its first byte (docs/protocol/wire.md).</summary>
 internal enum PacketKind : byte
 {
     /// <summary>The ring's circulating token.</summary>
     Token = 1,
 
-    /// <summary>A numbered frame of messages.</summary>
+    /// <summary>A sequenced frame of messages.</summary>
     Data = 2,
 
-    /// <summary>What its sender proposes as the next membership, and who hears whom.</summary>
+    /// <summary>The sender's proposed membership and the connectivity rows that it knows.</summary>
     Join = 3,
 
-    /// <summary>Collects, then spreads, what each member has of its old ring.</summary>
+    /// <summary>The token that collects and then distributes each member's old-ring state.</summary>
     CommitToken = 4,
 
-    /// <summary>Its sender stops.</summary>
+    /// <summary>Announces that the sender is shutting down.</summary>
     Leave = 5,
 
-    /// <summary>The ring its sender is in; goes to nodes outside it.</summary>
+    /// <summary>Announces the sender's ring to nodes outside that ring.</summary>
     Announce = 6,
 
-    /// <summary>Its sender has a message and asks the holder to let the token go.</summary>
+    /// <summary>Asks the node that holds the idle token to release it, because the sender has a message.</summary>
     HoldCancel = 7,
 }

@@ -3,18 +3,18 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Reads little-endian fields; checks the length before each read and remembers a failure instead of throwing.</summary>
+/// <summary>Reads little-endian fields with bounds checks. A read past the end sets <see cref="Failed"/> instead of throwing.</summary>
 internal ref struct PacketReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    /// <summary>True once a read went beyond the end.</summary>
+    /// <summary>True once a read has gone past the end.</summary>
     public bool Failed { get; private set; }
 
-    /// <summary>Bytes not read yet.</summary>
+    /// <summary>The unread bytes.</summary>
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
-    /// <summary>True when everything was read and nothing failed.</summary>
+    /// <summary>True if all bytes have been consumed and no read has failed.</summary>
     public readonly bool IsComplete => !Failed && _rest.IsEmpty;
 
     public byte Byte() => Take(1) is { Length: 1 } span ? span[0] : (byte)0;
@@ -47,7 +47,7 @@ internal ref struct PacketWriter(Span<byte> buffer)
 {
     private readonly Span<byte> _buffer = buffer;
 
-    /// <summary>Bytes written so far.</summary>
+    /// <summary>The number of bytes written so far.</summary>
     public int Length { get; private set; }
 
     public void Byte(byte value) => _buffer[Length++] = value;

@@ -2,55 +2,55 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>What the ring knows of one other node.</summary>
+/// <summary>The ring protocol's state for one peer.</summary>
 internal sealed class KnownPeer
 {
-    /// <summary>Short boot id; 0 while unknown.</summary>
+    /// <summary>The peer's short incarnation id, or 0 if it is unknown.</summary>
     public ulong Boot { get; set; }
 
-    /// <summary>Two-way contact with this boot, says Links.</summary>
+    /// <summary>True if the link layer reports two-way contact with this incarnation.</summary>
     public bool IsReachable { get; set; }
 
-    /// <summary>This boot said it leaves.</summary>
+    /// <summary>True if this incarnation announced that it is leaving.</summary>
     public bool HasLeft { get; set; }
 
-    /// <summary>Left out of the ring being gathered because it said nothing; its first word changes that.</summary>
+    /// <summary>True if the peer is excluded from the forming ring because it sent no Join before the consensus timeout. A Join from the peer clears this.</summary>
     public bool IsSilent { get; set; }
 
-    /// <summary>Left out of the ring being gathered whatever it says: it never agreed, or does not receive.</summary>
+    /// <summary>True if the peer is excluded from the forming ring regardless of its Joins, because it never agreed or fails to receive.</summary>
     public bool IsFailed { get; set; }
 
-    /// <summary>It sent a Join and is not known to have installed a ring since.</summary>
+    /// <summary>True if the peer has sent a Join and is not known to have installed a ring since.</summary>
     public bool IsGathering { get; set; }
 
-    /// <summary>Whom it hears, by its heartbeats; null until known.</summary>
+    /// <summary>The nodes with which the peer has two-way contact according to its heartbeats, or null if unknown.</summary>
     public NodeSet? Hears { get; set; }
 
-    /// <summary>Nodes that its table lacks, by its last Join.</summary>
+    /// <summary>The nodes that are missing from the peer's node table, according to its last Join.</summary>
     public NodeSet Lacks { get; set; }
 
-    /// <summary>The ring it announced last.</summary>
+    /// <summary>The ring that the peer last announced.</summary>
     public RingId Ring { get; set; }
 
-    /// <summary>Members of that ring.</summary>
+    /// <summary>The members of the ring that the peer last announced.</summary>
     public NodeSet RingMembers { get; set; }
 
-    /// <summary>Its ring announced that it keeps this node out.</summary>
+    /// <summary>True if the peer's ring announced that it excludes this node.</summary>
     public bool HoldsOutSelf { get; set; }
 
-    /// <summary>Kept out of memberships until then.</summary>
+    /// <summary>The time until which the peer is excluded from new memberships.</summary>
     public Instant HeldUntil { get; set; }
 
-    /// <summary>Gathering with it changed nothing: its next Joins are not followed until then, or until the evidence changes.</summary>
+    /// <summary>The time until which the peer's Joins are ignored after a merge that changed nothing. A change of the peer's connectivity ends this period early.</summary>
     public Instant RebuffedUntil { get; set; }
 
-    /// <summary>Since when it is a member; <see cref="Instant.Never"/> while it is not.</summary>
+    /// <summary>The time at which the peer became a member, or <see cref="Instant.Never"/> if it is not a member.</summary>
     public Instant MemberSince { get; set; } = Instant.Never;
 
-    /// <summary>Its last short memberships.</summary>
+    /// <summary>The flap damping state, based on the peer's recent short memberships.</summary>
     public HoldDown HoldDown { get; } = new();
 
-    /// <summary>A new boot: nothing known of the old one holds.</summary>
+    /// <summary>Resets all state for a new incarnation of the peer.</summary>
     public void Renew(ulong boot)
     {
         Boot = boot;
@@ -64,13 +64,13 @@ internal sealed class KnownPeer
     }
 }
 
-/// <summary>Damping of a node whose memberships keep ending early: none for the first two, then 1 s, doubling to 60 s.</summary>
+/// <summary>Flap damping for a node whose memberships keep ending early. The first two failures are free; after that the node is excluded for 1 s, doubling up to 60 s.</summary>
 internal sealed class HoldDown
 {
-    /// <summary>A membership shorter than this counts.</summary>
+    /// <summary>A membership that ends sooner than this counts as a flap.</summary>
     public static readonly TimeSpan ShortMembership = TimeSpan.FromSeconds(5);
 
-    /// <summary>So long a membership forgives everything.</summary>
+    /// <summary>A membership that lasts this long clears the flap history.</summary>
     public static readonly TimeSpan Forgiven = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(60);
@@ -82,7 +82,7 @@ internal sealed class HoldDown
     private TimeSpan _current;
     private int _strikes;
 
-    /// <summary>A membership ended early: how long the node is to be kept out from <paramref name="now"/> on.</summary>
+    /// <summary>Records a flap and returns how long to exclude the node, counted from <paramref name="now"/>.</summary>
     public TimeSpan Strike(Instant now)
     {
         if (_strikes > 0 && now - _last > Memory + _current) Reset();
@@ -91,7 +91,7 @@ internal sealed class HoldDown
         return _strikes <= Tolerated ? TimeSpan.Zero : Grow();
     }
 
-    /// <summary>The node cannot receive although its links are up: kept out at once, for longer each time.</summary>
+    /// <summary>Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure excludes the node, and each repeat excludes it for longer.</summary>
     public TimeSpan Deaf(Instant now)
     {
         if (now - _last > Memory + _current) Reset();

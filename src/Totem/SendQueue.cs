@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 
 namespace Membership.Totem;
 
-/// <summary>Messages of this node that wait for the token; packs them into frames. Pure structure.</summary>
-/// <remarks>Bounded by <c>bytesMax</c>, but one message always fits. Payloads are copied into chunks that are used again.</remarks>
+/// <summary>Queues local messages until the token arrives, and packs them into frames.</summary>
+/// <remarks>The queue holds at most <c>bytesMax</c> bytes, except that an empty queue accepts any single message. Payloads are copied into reusable chunks.</remarks>
 internal sealed class SendQueue(int bytesMax)
 {
     private const int WholeHeader = 4;
@@ -17,17 +17,17 @@ internal sealed class SendQueue(int bytesMax)
     private int _head;
     private int _count;
 
-    /// <summary>Payload bytes not yet in a frame.</summary>
+    /// <summary>The number of payload bytes not yet packed into a frame.</summary>
     public int Bytes { get; private set; }
 
     public bool IsEmpty => _count == 0;
 
     public int Count => _count;
 
-    /// <summary>Counter of the message at the head; 0 when the queue is empty.</summary>
+    /// <summary>The counter of the first queued message, or 0 if the queue is empty.</summary>
     public ulong HeadCounter => _count == 0 ? 0 : _messages[_head].Counter;
 
-    /// <summary>Copies a message in; false when the queue is at its limit.</summary>
+    /// <summary>Appends a copy of a message. Returns false if the queue is full.</summary>
     public bool TryAdd(ulong counter, DeliveryLevel level, byte service, ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
         var length = header.Length + payload.Length;
@@ -44,7 +44,7 @@ internal sealed class SendQueue(int bytesMax)
         return true;
     }
 
-    /// <summary>Fills a frame body (to the end where more waits, so that frames of a burst are equally long); returns its length, the counter of its first piece and whether it ends a safe message.</summary>
+    /// <summary>Packs queued messages into a frame body and returns its length. If more data is queued, pads the body so that the frames of a burst have equal size. Also outputs the first piece's counter and whether the frame completes a safe message.</summary>
     public int Pack(Span<byte> body, out ulong firstCounter, out bool isSafe)
     {
         firstCounter = HeadCounter;
@@ -69,7 +69,7 @@ internal sealed class SendQueue(int bytesMax)
         return body.Length;
     }
 
-    /// <summary>Starts the message at the head over: its fragments were ordered on a ring that is gone before its last one was.</summary>
+    /// <summary>Restarts the first message from its beginning, because the ring that ordered its earlier fragments ended before the last one was sent.</summary>
     public void Rewind()
     {
         if (_count == 0) return;
@@ -96,7 +96,7 @@ internal sealed class SendQueue(int bytesMax)
         var header = isFirst ? 10 : 6;
         var size = Math.Min(Math.Min(rest, room.Length - header), ushort.MaxValue);
 
-        // A message that would fit whole but for this frame's rest is split too; its last fragment is never empty.
+        // A message is also fragmented if it merely exceeds the space left in this frame. Its last fragment is never empty.
         var isLast = size == rest;
         room[0] = (byte)((isFirst ? Piece.FirstFlag : 0) | (isLast ? Piece.LastFlag : 0) | LevelFlag(message.Level));
         room[1] = message.Service;
@@ -120,7 +120,7 @@ internal sealed class SendQueue(int bytesMax)
         _count--;
     }
 
-    /// <summary>A chunk with room for a payload; one larger than a chunk gets its own.</summary>
+    /// <summary>Returns a chunk with space for a payload. A payload larger than the chunk size gets a dedicated chunk.</summary>
     private Chunk Room(int bytes)
     {
         if (_filling.Used + bytes <= _filling.Bytes.Length) return _filling;

@@ -2,47 +2,47 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>The ring's timers. A fixed table: nothing fires after it was cancelled.</summary>
+/// <summary>The timers of the ring protocol. Each has one fixed slot, so a cancelled timer can never fire.</summary>
 internal enum TotemTimer
 {
-    /// <summary>The token has not come for the token timeout.</summary>
+    /// <summary>Fires when no token has arrived within the token timeout.</summary>
     TokenLoss,
 
-    /// <summary>No progress was seen since the (commit) token was sent: send it again.</summary>
+    /// <summary>Fires to retransmit the token or commit token when there has been no sign that the successor received it.</summary>
     TokenRetransmit,
 
-    /// <summary>The idle token was held long enough.</summary>
+    /// <summary>Fires when the idle token must be passed on.</summary>
     Hold,
 
-    /// <summary>A lone sender kept the token long enough after its last message.</summary>
+    /// <summary>Fires when a sole sender must stop keeping the token for its next message.</summary>
     Linger,
 
-    /// <summary>Asked for the held token, and it has not come.</summary>
+    /// <summary>Fires to request the token, or request it again, when a message is queued and the token has not arrived.</summary>
     HoldCancel,
 
-    /// <summary>Repeat the Join.</summary>
+    /// <summary>Fires to retransmit the Join message.</summary>
     Join,
 
-    /// <summary>Those who do not agree are left out.</summary>
+    /// <summary>Fires at the consensus timeout, to exclude the nodes that have not agreed.</summary>
     Consensus,
 
-    /// <summary>The matrix has been steady long enough for a merge.</summary>
+    /// <summary>Fires when connectivity has been stable long enough to attempt a merge.</summary>
     Settle,
 
-    /// <summary>Tell reachable nodes outside the ring which ring this is.</summary>
+    /// <summary>Fires to announce this ring to reachable nodes outside it.</summary>
     Announce,
 
-    /// <summary>A hold-down ends.</summary>
+    /// <summary>Fires when a peer's hold-down (flap damping) period ends.</summary>
     HoldDown,
 
-    /// <summary>Leave now, or say it again.</summary>
+    /// <summary>Fires to check whether the node can leave yet, or to repeat the Leave message.</summary>
     Leave,
 
-    /// <summary>How many timers there are.</summary>
+    /// <summary>The number of timers.</summary>
     Count,
 }
 
-/// <summary>When each timer is due.</summary>
+/// <summary>Stores the deadline of each ring protocol timer.</summary>
 internal sealed class TimerTable
 {
     private readonly Instant[] _due = new Instant[(int)TotemTimer.Count];
@@ -51,7 +51,7 @@ internal sealed class TimerTable
 
     public TimerTable() => Array.Fill(_due, Instant.Never);
 
-    /// <summary>The earliest armed timer; <see cref="Instant.Never"/> while none is.</summary>
+    /// <summary>The earliest deadline, or <see cref="Instant.Never"/> if no timer is armed.</summary>
     public Instant Earliest
     {
         get
@@ -80,7 +80,7 @@ internal sealed class TimerTable
 
     public void Cancel(TotemTimer timer) => Arm(timer, Instant.Never);
 
-    /// <summary>Cancels and reports a timer that is due at <paramref name="now"/>.</summary>
+    /// <summary>If the timer is due at <paramref name="now"/>, cancels it and returns true.</summary>
     public bool TryTake(TotemTimer timer, Instant now)
     {
         if (_due[(int)timer] > now) return false;
@@ -88,7 +88,7 @@ internal sealed class TimerTable
         return true;
     }
 
-    /// <summary>Moves every armed timer that is due before <paramref name="earliest"/> to it (after a stall of this node).</summary>
+    /// <summary>Delays every timer that is due before <paramref name="earliest"/> until that time. Used after a local stall.</summary>
     public void Postpone(Instant earliest)
     {
         for (var i = 0; i < _due.Length; i++)

@@ -2,16 +2,16 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>A run of frames somebody misses: <c>Count</c> frames from <c>First</c> on.</summary>
+/// <summary>A range of missing frames in a retransmission request: <c>Count</c> frames starting at <c>First</c>.</summary>
 internal readonly record struct SeqRange(Seq First, int Count);
 
 /// <summary>The ring's token (TOCS'95, "Total Ordering Protocol"; deviations D1, D5, D6). One instance is reused per node.</summary>
 internal sealed class Token
 {
-    /// <summary>Ranges of missing frames a token can carry.</summary>
+    /// <summary>The maximum number of retransmission request ranges in a token.</summary>
     public const int RequestsMax = 48;
 
-    /// <summary>Largest token in bytes.</summary>
+    /// <summary>The maximum size of a token in bytes.</summary>
     public const int BytesMax = HeaderBytes + (RequestsMax * RequestBytes);
 
     private const int HeaderBytes = 75;
@@ -21,37 +21,37 @@ internal sealed class Token
 
     public RingId Ring { get; set; }
 
-    /// <summary>Counts hops; a token with a number not above the last one seen is a copy.</summary>
+    /// <summary>The hop counter. A token whose counter does not exceed the last one seen is a duplicate.</summary>
     public ulong TokenSeq { get; set; }
 
-    /// <summary>Highest number assigned on this ring.</summary>
+    /// <summary>The highest sequence number assigned on this ring.</summary>
     public Seq Seq { get; set; }
 
-    /// <summary>All members have everything up to here, as far as the visits of the last rotation say.</summary>
+    /// <summary>The "all received up to" sequence number: according to the last rotation, every member has all frames up to it.</summary>
     public Seq Aru { get; set; }
 
-    /// <summary>Who holds aru down; 0 when nobody does.</summary>
+    /// <summary>The node that last lowered <see cref="Aru"/> (aru_id in the paper), or 0 if no node is behind.</summary>
     public NodeId AruNode { get; set; }
 
-    /// <summary>Bytes multicast during the last rotation.</summary>
+    /// <summary>The number of bytes multicast by all members during the last rotation.</summary>
     public uint FlowBytes { get; set; }
 
-    /// <summary>Bytes waiting at all members.</summary>
+    /// <summary>The total number of bytes in all members' send queues.</summary>
     public uint BacklogBytes { get; set; }
 
-    /// <summary>Who set the flag "old-ring messages are still to be resent"; 0 when nobody.</summary>
+    /// <summary>The node that flagged that it still has old-ring frames to retransmit (retrans_flg in the paper), or 0 if there is none.</summary>
     public NodeId RecoveringNode { get; set; }
 
-    /// <summary>Who multicast a new message last; 0 when nobody has on this ring. This node holds the token when it is idle.</summary>
+    /// <summary>The last node to multicast a new message on this ring, or 0 if there is none. That node holds the token while the ring is idle.</summary>
     public NodeId LastSender { get; set; }
 
-    /// <summary>Rotations without news, counted by the holder.</summary>
+    /// <summary>The number of consecutive idle rotations, counted by <see cref="LastSender"/>.</summary>
     public byte IdleRotations { get; set; }
 
-    /// <summary>Nodes that some member kept out in the last full rotation; by the table of whoever sent the token.</summary>
+    /// <summary>The nodes that any member excluded during the last full rotation, as positions in the table of the token's sender.</summary>
     public NodeSet HeldOut { get; set; }
 
-    /// <summary>The same, collected since the representative's last visit.</summary>
+    /// <summary>The excluded nodes collected since the token last visited the representative. They become <see cref="HeldOut"/> at its next visit.</summary>
     public NodeSet HeldOutSoFar { get; set; }
 
     public int RequestCount { get; private set; }
@@ -60,7 +60,7 @@ internal sealed class Token
 
     public void ClearRequests() => RequestCount = 0;
 
-    /// <summary>Adds a range; false when the token is full.</summary>
+    /// <summary>Adds a retransmission request. Returns false if the token is full.</summary>
     public bool TryAddRequest(SeqRange range)
     {
         if (RequestCount == RequestsMax) return false;
@@ -68,7 +68,7 @@ internal sealed class Token
         return true;
     }
 
-    /// <summary>Copies everything from another token.</summary>
+    /// <summary>Copies all fields from another token.</summary>
     public void CopyFrom(Token other)
     {
         Ring = other.Ring;
@@ -87,7 +87,7 @@ internal sealed class Token
         other._requests.AsSpan(0, RequestCount).CopyTo(_requests);
     }
 
-    /// <summary>Reads a token behind its kind byte; false when it makes no sense.</summary>
+    /// <summary>Reads a token that follows its kind byte. Returns false if the token is malformed.</summary>
     public bool TryRead(ReadOnlySpan<byte> bytes)
     {
         var reader = new PacketReader(bytes);
@@ -116,7 +116,7 @@ internal sealed class Token
         return reader.IsComplete && Aru <= Seq;
     }
 
-    /// <summary>Writes the packet, kind byte included; returns its length.</summary>
+    /// <summary>Writes the packet, including its kind byte, and returns its length.</summary>
     public int Write(Span<byte> buffer)
     {
         var writer = new PacketWriter(buffer);

@@ -1,56 +1,56 @@
 namespace Membership.Totem;
 
-/// <summary>Counters of one node's ring since its start.</summary>
+/// <summary>Ring protocol counters since this node started.</summary>
 public sealed class TotemCounters
 {
-    /// <summary>Tokens accepted.</summary>
+    /// <summary>The number of tokens accepted.</summary>
     public long TokensReceived { get; internal set; }
 
-    /// <summary>Tokens of an old ring, or seen before, dropped.</summary>
+    /// <summary>The number of tokens dropped as duplicates or as belonging to another ring.</summary>
     public long TokensDropped { get; internal set; }
 
-    /// <summary>Tokens sent again because no progress was seen.</summary>
+    /// <summary>The number of token retransmissions.</summary>
     public long TokensResent { get; internal set; }
 
-    /// <summary>Frames multicast first.</summary>
+    /// <summary>The number of frames multicast for the first time.</summary>
     public long FramesSent { get; internal set; }
 
-    /// <summary>Frames multicast again on request.</summary>
+    /// <summary>The number of frames retransmitted on request.</summary>
     public long FramesResent { get; internal set; }
 
-    /// <summary>Frames taken in.</summary>
+    /// <summary>The number of frames received and stored.</summary>
     public long FramesReceived { get; internal set; }
 
-    /// <summary>Frames seen before.</summary>
+    /// <summary>The number of duplicate frames received.</summary>
     public long FramesDuplicate { get; internal set; }
 
-    /// <summary>Frames of another ring, dropped.</summary>
+    /// <summary>The number of frames dropped because they belong to another ring.</summary>
     public long FramesForeign { get; internal set; }
 
-    /// <summary>Messages submitted here and delivered here.</summary>
+    /// <summary>The number of locally submitted messages that have been delivered on this node.</summary>
     public long MessagesSent { get; internal set; }
 
-    /// <summary>Messages delivered.</summary>
+    /// <summary>The number of messages delivered, from all senders.</summary>
     public long MessagesDelivered { get; internal set; }
 
-    /// <summary>Payload bytes delivered.</summary>
+    /// <summary>The number of payload bytes delivered.</summary>
     public long BytesDelivered { get; internal set; }
 
-    /// <summary>Regular views installed.</summary>
+    /// <summary>The number of regular views installed.</summary>
     public long Views { get; internal set; }
 
-    /// <summary>Times Gather was entered.</summary>
+    /// <summary>The number of times that the node entered the Gather state.</summary>
     public long Gathers { get; internal set; }
 
-    /// <summary>Times the token was lost.</summary>
+    /// <summary>The number of token loss timeouts.</summary>
     public long TokenLosses { get; internal set; }
 
-    /// <summary>Authentic packets that made no sense.</summary>
+    /// <summary>The number of authenticated packets that were malformed.</summary>
     public long Malformed { get; internal set; }
 
-    /// <summary>Rotations measured: those of a token that was busy all the way.</summary>
+    /// <summary>The number of token rotations measured. Only rotations during which the ring was never idle are measured.</summary>
     public long Rotations { get; internal set; }
 
-    /// <summary>Duration of the last full rotation, in nanoseconds.</summary>
+    /// <summary>The duration of the last measured rotation in nanoseconds.</summary>
     public long RotationNanoseconds { get; internal set; }
 }

@@ -2,17 +2,17 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// The commit token: first round collects, second round spreads (TOCS'95, "Membership Protocol").
+// The Commit state. The commit token collects each member's old-ring state in its first rotation and distributes it in its second (TOCS'95, "Membership Protocol").
 public sealed partial class TotemNode
 {
     private CommitToken _commit;
     private CommitToken _receivedCommit;
 
-    /// <summary>What the predecessor's sets mean in the tokens of the ring being formed or in force: its table came with the commit token, and changes only together with the ring.</summary>
+    /// <summary>Translates the node sets in tokens from the predecessor's node table. The table arrives with the commit token and cannot change without a new ring.</summary>
     private TableMap _predecessorTable;
     private bool _hasOriginatedToken;
 
-    /// <summary>The representative: all agree, so the commit token starts here.</summary>
+    /// <summary>Creates and sends the commit token. Called on the representative once consensus is reached.</summary>
     private void SendFirstCommit(Instant now, RingId ring, ITotemEffects effects)
     {
         _commit.Begin(ring);
@@ -96,7 +96,7 @@ public sealed partial class TotemNode
         EnterCommit(now, effects);
     }
 
-    /// <summary>The same members, the same boots, and the fixed rule gives the same answer on the matrix that came along.</summary>
+    /// <summary>Returns true if the commit token has exactly the members and incarnations that this node proposes, and the clique rule yields that membership from the token's connectivity matrix.</summary>
     private bool IsAcceptable(CommitToken token)
     {
         if (token.Members != _proposal) return false;
@@ -125,7 +125,7 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>Back again, filled: everybody's state is known.</summary>
+    /// <summary>Handles the commit token's second rotation, in which it carries every member's state, and enters Recovery.</summary>
     private void OnCommitWhileCommitting(Instant now, ITotemEffects effects)
     {
         if (_receivedCommit.Ring != _commit.Ring || _receivedCommit.Members != _commit.Members || !_receivedCommit.IsFilled) return;
@@ -135,7 +135,7 @@ public sealed partial class TotemNode
         ForwardCommit(now, effects);
     }
 
-    /// <summary>Round twice: the representative makes the first token of the ring, once.</summary>
+    /// <summary>On the representative, creates the ring's first regular token, exactly once, after the commit token has completed two rotations.</summary>
     private void OnCommitWhileRecovering(Instant now, ITotemEffects effects)
     {
         var isDone = _receivedCommit.Ring == _commit.Ring && _receivedCommit.Visits == 2 * _commit.Members.Count;

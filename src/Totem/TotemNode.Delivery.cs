@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Taking frames in, and handing messages up in their one order.
+// Receives frames and delivers their messages in total order.
 public sealed partial class TotemNode
 {
     private MessageReassembly[] _reassembly;
@@ -20,11 +20,11 @@ public sealed partial class TotemNode
 
         if (packet.Length > FrameBytesMax + (frame.IsEncapsulated ? DataFrame.HeaderBytes : 0))
         {
-            Malformed(peer, "frame too large to be carried through a recovery", effects);
+            Malformed(peer, "frame is too large to be encapsulated during recovery", effects);
             return;
         }
 
-        // This node has all it ever sent: what comes in its name is a copy, or forged.
+        // This node already has every frame that it originated, so a received frame with its id is a duplicate or a forgery.
         if (sender == _self)
         {
             Counters.FramesDuplicate++;
@@ -42,7 +42,7 @@ public sealed partial class TotemNode
             return;
         }
 
-        // The ring to come numbers its frames from the first token on; what other members already order there is kept until this node installs it.
+        // Other members may install the new ring first and start ordering messages on it. Their frames are stored until this node installs it too.
         if (State == TotemState.Recovery && ring == _commit.Ring && _commit.Members.Contains(peer) && _commit.Members.Contains(sender))
         {
             if (IsNumberedWithoutToken(peer, frame.Seq, effects)) return;
@@ -55,12 +55,12 @@ public sealed partial class TotemNode
         Counters.FramesForeign++;
     }
 
-    /// <summary>While the token is here, or does not exist yet, nobody else can have given a number beyond it.</summary>
+    /// <summary>Detects and logs a frame whose sequence number no correct member can have assigned: this node holds the token and the number exceeds the token's, or the first token does not exist yet.</summary>
     private bool IsNumberedWithoutToken(int peer, Seq seq, ITotemEffects effects)
     {
         var isBeforeFirst = State == TotemState.Recovery && _commit.Members.First == _self && !_hasOriginatedToken;
         if (!isBeforeFirst && (!_isHolding || seq <= _token.Seq)) return false;
-        Malformed(peer, "frame numbered without the token", effects);
+        Malformed(peer, "frame was sequenced without the token", effects);
         return true;
     }
 
@@ -76,13 +76,13 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>A frame numbered after the token left here: the successor has the token.</summary>
+    /// <summary>Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received it.</summary>
     private void NoteProgress(Seq seq)
     {
         if (seq > _previousSeq && !_isHolding) _timers.Cancel(TotemTimer.TokenRetransmit);
     }
 
-    /// <summary>Delivers in order what may be delivered in the regular view: no gap before it, and safe messages only when stable.</summary>
+    /// <summary>Delivers frames in the regular view in sequence order. Stops at the first gap and at the first safe frame that is not yet stable.</summary>
     private void DeliverReady(ITotemEffects effects)
     {
         while (_window.Delivered < _window.Aru)

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Agreeing on who forms the next ring: everybody computes the same clique of the same matrix (deviations D7, D8).
+// The Gather state. Nodes exchange connectivity rows until all proposed members compute the same clique from the same matrix (deviations D7, D8).
 public sealed partial class TotemNode
 {
     private JoinMessage _join;
@@ -18,7 +18,7 @@ public sealed partial class TotemNode
     private Instant _joinSentAt;
     private int _consensusExpiries;
 
-    /// <summary>What a peer said in this gather.</summary>
+    /// <summary>The latest Join received from a peer in the current Gather state.</summary>
     private struct JoinState
     {
         public bool IsKnown;
@@ -32,7 +32,7 @@ public sealed partial class TotemNode
         Propose(now, true, effects);
     }
 
-    /// <summary>The same, but what is proposed waits for the Join that caused it: without it the proposal would lack its sender.</summary>
+    /// <summary>Enters Gather because of a Join, and applies that Join before making a proposal. Otherwise the first proposal would lack the Join's sender.</summary>
     private void EnterGatherWithJoin(Instant now, GatherReason reason, int peer, ITotemEffects effects)
     {
         BeginGather(now, reason, peer, effects);
@@ -60,7 +60,7 @@ public sealed partial class TotemNode
         if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost) effects.Suspect();
     }
 
-    /// <summary>Others form a ring that this node does not agree to, by what it said before it knew better. They hear what it knows now; who forgot that instead would give them the same cause again, for ever.</summary>
+    /// <summary>Resends this node's proposal in a new epoch after rejecting a commit token that was based on its outdated Join. The collected rows are kept, because discarding them would reproduce the outdated proposal and livelock.</summary>
     private void InsistOnProposal(Instant now, ITotemEffects effects)
     {
         Counters.Gathers++;
@@ -72,7 +72,7 @@ public sealed partial class TotemNode
     private static readonly TotemTimer[] TokenTimers =
         [TotemTimer.TokenLoss, TotemTimer.TokenRetransmit, TotemTimer.HoldCancel, TotemTimer.Settle, TotemTimer.Announce];
 
-    /// <summary>Until then a starting node waits for every configured node before it settles for fewer.</summary>
+    /// <summary>How long a starting node waits for all configured nodes before it forms a smaller first ring (deviation D17).</summary>
     private TimeSpan StartGrace => _options.LinkDown;
 
     private void OnJoin(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
@@ -92,7 +92,7 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>A member that claims a sequence beyond this is broken: the ring could never count on.</summary>
+    /// <summary>The highest ring sequence number accepted from a peer. A higher one can only come from a faulty node and could overflow the counter.</summary>
     private const ulong RingSequenceLimit = ulong.MaxValue / 4;
 
     private void OnJoinWhileOperational(Instant now, int peer, ITotemEffects effects)
@@ -111,14 +111,14 @@ public sealed partial class TotemNode
 
     private void OnJoinWhileForming(Instant now, int peer, ITotemEffects effects)
     {
-        // A Join sent before its sender agreed to the ring being formed is old news.
+        // Ignore a Join that was sent before its sender agreed to the forming ring.
         if (!_commit.Members.Contains(peer) || _received.Epoch <= _commit.Epoch(peer)) return;
         EnterGatherWithJoin(now, GatherReason.JoinFromMember, peer, effects);
     }
 
     private void TakeJoin(Instant now, int peer, ITotemEffects effects)
     {
-        // A copy that was overtaken (over a slower link) must not bring back what its sender no longer proposes.
+        // Ignore a Join that was reordered over a slower link, because it would restore a proposal that its sender has withdrawn.
         if (_joins[peer].IsKnown && _received.Epoch < _joins[peer].Epoch) return;
         _peers[peer].IsGathering = true;
         _peers[peer].IsSilent = false;
@@ -131,15 +131,15 @@ public sealed partial class TotemNode
             if (origin == _self || !IsNewer(origin, _received.Row(origin), origin == peer)) continue;
             _join.SetRow(origin, Completed(origin, _received.Row(origin)));
 
-            // Who is in the proposal is heard by all of it; a row from outside may be known to nobody else: pass it on.
+            // All proposed members receive each other's rows directly. A row from any other node may be known only here, so forward it.
             isNews |= !_proposal.Contains(origin);
         }
 
         Propose(now, isNews, effects);
     }
 
-    /// <summary>The newest row of a boot counts. Of two boots of a node that is not heard here, the one known first stays unless the node itself says
-    /// otherwise: two peers that know different ones would tell each other for ever.</summary>
+    /// <summary>Returns true if a received row supersedes the stored one. Within an incarnation the higher version wins. If two incarnations of an unreachable node conflict, the stored one wins
+    /// unless the row comes from that node itself. Otherwise two peers that know different incarnations would overwrite each other forever.</summary>
     private bool IsNewer(int origin, HearingRow row, bool isFirstHand)
     {
         if (_peers[origin].Boot != 0 && _peers[origin].IsReachable && row.Boot != _peers[origin].Boot) return false;
@@ -148,7 +148,7 @@ public sealed partial class TotemNode
         return known.Boot == row.Boot ? row.Version > known.Version || (row.Version == known.Version && !known.Hears.Contains(row.Hears)) : isFirstHand;
     }
 
-    /// <summary>The same row may come from several nodes, each of which passed over whom it does not know: together they have all of it.</summary>
+    /// <summary>Merges a row with the stored copy of the same version. Each forwarding node omits the nodes missing from its table, so only the union of the copies is complete.</summary>
     private HearingRow Completed(int origin, HearingRow row)
     {
         var known = _join.Row(origin);
@@ -156,7 +156,7 @@ public sealed partial class TotemNode
         return isSame ? row with { Hears = row.Hears | known.Hears } : row;
     }
 
-    /// <summary>Computes the proposal anew; tells the others when it, or this node's row, changed; goes on when all agree.</summary>
+    /// <summary>Recomputes the proposed membership, sends a Join if the proposal or this node's row changed, and checks for consensus.</summary>
     private void Propose(Instant now, bool isNews, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
@@ -182,7 +182,7 @@ public sealed partial class TotemNode
         CheckConsensus(now, effects);
     }
 
-    /// <summary>News leaves at once, but Joins answer Joins: without a distance between them a disagreement would multiply at network speed.</summary>
+    /// <summary>Sends a Join as soon as the minimum spacing allows. Joins trigger further Joins, so without the spacing a disagreement would cause a packet storm.</summary>
     private void SendJoinSoon(Instant now, ITotemEffects effects)
     {
         var earliest = _joinSentAt + JoinSpacing;
@@ -192,7 +192,7 @@ public sealed partial class TotemNode
 
     private static readonly TimeSpan JoinSpacing = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Nodes this node would form a ring with.</summary>
+    /// <summary>Returns this node's connectivity row: the nodes with which it is willing to form a ring.</summary>
     private NodeSet OwnRow(Instant now)
     {
         var row = NodeSet.Of(_self);
@@ -205,8 +205,8 @@ public sealed partial class TotemNode
         return row;
     }
 
-    /// <summary>Who gathers: this node, whoever sent a Join, and the members of its ring that have not gone into another one.</summary>
-    /// <remarks>A node of another ring that says nothing may have its reasons; cliques of such nodes must not decide who is left out here.</remarks>
+    /// <summary>Returns the nodes that the clique rule considers: this node, every node with a row in a Join, and the members of the old ring that have not moved to a later ring.</summary>
+    /// <remarks>Nodes of other rings that have sent no Join are omitted. They may never join, so their cliques must not decide which nodes are excluded here.</remarks>
     private NodeSet Candidates()
     {
         var candidates = NodeSet.Of(_self) | _join.Rows;
@@ -231,7 +231,7 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>By its Join, else by its heartbeats; a member of this ring that has said nothing is believed to hear the others of it.</summary>
+    /// <summary>Returns true if one node has contact with another, according to its Join or else its heartbeats. Without either, it is assumed to have contact with the members of its ring.</summary>
     private bool GatherHears(int who, int whom)
     {
         if (_join.Rows.Contains(who)) return _join.Row(who).Hears.Contains(whom);
@@ -272,7 +272,7 @@ public sealed partial class TotemNode
 
     private void CheckConsensus(Instant now, ITotemEffects effects)
     {
-        // A leaving node still forms the ring that orders what it accepted, but not one for itself alone.
+        // A leaving node still forms a ring so that its accepted messages get ordered, but it does not form a singleton ring.
         if (HasSaidGoodbye || (_isLeaving && _proposal.Count == 1) || !MayFormNow(now)) return;
         foreach (var member in _proposal)
         {
@@ -283,7 +283,7 @@ public sealed partial class TotemNode
         var sequence = _ringSequenceMax + RingSequenceStep;
         if (sequence > _reservedUpTo)
         {
-            // Half a block ahead was not enough (a node that knows far higher rings came): wait for the disk, then go on.
+            // The reservation is exhausted, because a node with a much higher ring sequence number joined. OnReserved retries once the new one is durable.
             EnsureReserved(effects);
             return;
         }
@@ -294,14 +294,14 @@ public sealed partial class TotemNode
         else SendFirstCommit(now, ring, effects);
     }
 
-    /// <summary>The paper leaves room for the ids of transitional configurations.</summary>
+    /// <summary>The increment between ring sequence numbers. The paper uses 4 to leave ids for transitional configurations.</summary>
     private const ulong RingSequenceStep = 4;
 
     private bool Agrees(int member) => _joins[member].IsKnown && _joins[member].Proposal == _proposal && _peers[member].IsReachable;
 
     private bool MayFormNow(Instant now)
     {
-        // A node that this one hears both ways may be about to send its Join, or rows are about to change: leaving it out must look right for a while.
+        // Delay the exclusion of a node with two-way contact until the proposal has been stable for a while: its Join or new rows may be in flight.
         if (!(HeardBothWays() - _proposal).IsEmpty && now < _proposedSince + ExclusionDelay) return false;
         if (_ring != RingId.None || _proposal == _nodes.All || now - _startedAt >= StartGrace) return true;
         foreach (var member in _proposal)
@@ -325,7 +325,7 @@ public sealed partial class TotemNode
 
     private TimeSpan ExclusionDelay => _options.Join * 3;
 
-    /// <summary>A node that announces a ring gathers no more: what it said in this gather is void.</summary>
+    /// <summary>Discards a peer's Join and row, because the peer has announced an installed ring and is no longer gathering.</summary>
     private void ForgetJoin(Instant now, int peer, ITotemEffects effects)
     {
         _joins[peer] = default;
@@ -333,7 +333,7 @@ public sealed partial class TotemNode
         Propose(now, false, effects);
     }
 
-    /// <summary>Who said nothing is left out at once; who talks but does not agree, at the third time.</summary>
+    /// <summary>Handles the consensus timeout. A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the third.</summary>
     private void OnConsensusTimer(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
@@ -349,7 +349,7 @@ public sealed partial class TotemNode
             else _peers[member].IsSilent = true;
         }
 
-        // All agree, but the representative has sent no commit token.
+        // If all members agree but no commit token has arrived by the second timeout, the representative has failed.
         if (all && _proposal.First != _self && _consensusExpiries >= 2) _peers[_proposal.First].IsFailed = true;
         _timers.Arm(TotemTimer.Consensus, now + _options.Consensus);
         effects.Fact(new TotemFact.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));

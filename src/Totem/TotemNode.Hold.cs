@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Holding the idle token, and asking for it (deviation D5).
+// Token holding (deviation D5). The last sender holds the token while the ring is idle, and briefly after sending ("lingering"). Other nodes request it with HoldCancel.
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan LingerIdle = TimeSpan.FromMicroseconds(500);
@@ -12,17 +12,17 @@ public sealed partial class TotemNode
     private Instant _lingerEnd;
     private int _lingerBytes;
     private bool _hasAsked;
-    private bool _isWanted;   // somebody has asked since the token was last here
-    private bool _holdsBackSafe;   // the others need the token to deliver a safe message, and with it all that follows
-    private ulong _lastAwaited;    // this and the next: counters of own messages
+    private bool _isWanted;   // another node has requested the token since its last visit
+    private bool _holdsBackSafe;   // other members need the token to deliver a safe message and everything after it
+    private ulong _lastAwaited;    // counters of the last local message that any node (here) or another node (below) waits for
     private ulong _lastAwaitedElsewhere;
 
-    /// <summary>The last message of this ring was this node's, and after a quiet rotation the next one is probably too: it is to wait for nothing.</summary>
+    /// <summary>Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will probably send the next one, which can then be ordered without delay.</summary>
     private bool MayLinger() =>
         State == TotemState.Operational && _queue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
         && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafe() || IsRestAwaitedHereAlone());
 
-    /// <summary>All that is not delivered yet can be now, is this node's, and has nobody waiting for it elsewhere.</summary>
+    /// <summary>Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.</summary>
     private bool IsRestAwaitedHereAlone()
     {
         if (_window.Stable < _token.Seq || _lastAwaitedElsewhere > _deliveredCounter) return false;
@@ -34,7 +34,7 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>Nobody waits for what is queued, and the token is here for a moment only: it is sent with the next message, or before the token leaves.</summary>
+    /// <summary>Returns true if sending can be deferred because no node waits for the queued messages and the token is lingering here. They are sent with the next message or before the token leaves.</summary>
     private bool MayWaitForNext() => _isHolding && _timers.IsArmed(TotemTimer.Linger) && _queue.HeadCounter > _lastAwaited;
 
     private void Hold(Instant now, Instant until)
@@ -55,7 +55,7 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.TokenLoss, until + _options.Token);
     }
 
-    /// <summary>New messages while the token is here: they are ordered at once. A lone sender keeps the token a moment for its next one.</summary>
+    /// <summary>Orders the queued messages immediately with the held token. A sole sender then briefly keeps the token for its next message.</summary>
     private void UseHeld(Instant now, bool mayLinger, ITotemEffects effects)
     {
         if (IsAlone)
@@ -76,7 +76,7 @@ public sealed partial class TotemNode
         DeliverReady(effects);
     }
 
-    /// <summary>A ring of one: every message is ordered, stable and delivered at once.</summary>
+    /// <summary>Orders and delivers all queued messages in a singleton ring, where every message is stable immediately.</summary>
     private void OrderAlone(ITotemEffects effects)
     {
         do
@@ -117,7 +117,7 @@ public sealed partial class TotemNode
         else UseHeld(now, mayLinger: false, effects);
     }
 
-    /// <summary>To a node alone the token comes back whenever it looks.</summary>
+    /// <summary>Confirms the ring periodically in a singleton ring, where no token rotation does so.</summary>
     private void ConfirmAlone(Instant now, ITotemEffects effects)
     {
         effects.RingConfirmed(_ring, now);
@@ -141,7 +141,7 @@ public sealed partial class TotemNode
         _timers.Cancel(TotemTimer.Linger);
     }
 
-    /// <summary>A message waits and the token may be held elsewhere: ask at once when it was idle or should have come by now, else when it does not come soon.</summary>
+    /// <summary>Requests the token for a queued message, because another node may be holding it. The request is sent immediately if the ring was idle or the token is overdue, and otherwise after a short delay.</summary>
     private void ScheduleAsking(Instant now, ITotemEffects effects)
     {
         if (now - _lastTokenAt > AskAfter || _token.IdleRotations >= IdleRotationsToHold - 1) AskForToken(now, effects);
@@ -153,7 +153,7 @@ public sealed partial class TotemNode
     private static readonly TimeSpan AskMin = TimeSpan.FromMicroseconds(300);
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Asks the holder; when that did not help, everybody: the token may have been lost on its way to it.</summary>
+    /// <summary>Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the holder.</summary>
     private void AskForToken(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Operational || _isHolding || _queue.IsEmpty || IsAlone) return;
@@ -170,7 +170,7 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.HoldCancel, now + AskAgain);
     }
 
-    /// <summary>A token sent from here may be lost: do not wait as long as an idle ring allows.</summary>
+    /// <summary>Retransmits the last forwarded token now, in case it was lost, instead of waiting for the long timeout of an idle ring.</summary>
     private void RepeatToken(Instant now)
     {
         if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _timers.Due(TotemTimer.TokenRetransmit) > now + RetransmitStart)
@@ -190,7 +190,7 @@ public sealed partial class TotemNode
         if (ring != _ring || State != TotemState.Operational) return;
         if (!_isHolding)
         {
-            _isWanted = true;   // it may be on its way here, to be held
+            _isWanted = true;   // the token may be on its way here; do not hold it when it arrives
             RepeatToken(now);
             return;
         }

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// A clean stop: what was accepted is ordered and known to be everywhere, then the others are told.
+// Graceful shutdown (deviation D16). The node waits until its accepted messages are ordered and stable, then sends Leave to its peers.
 public sealed partial class TotemNode
 {
     private const int LeaveRepeats = 3;
@@ -13,7 +13,7 @@ public sealed partial class TotemNode
     private Instant _leaveDeadline;
     private int _leavesSent;
 
-    /// <summary>Leaves the ring: at the latest after the token timeout.</summary>
+    /// <summary>Starts a graceful leave. The node waits at most one token timeout for its messages to become stable.</summary>
     public void Leave(Instant now, ITotemEffects effects)
     {
         if (!IsRunning || _isLeaving) return;
@@ -44,17 +44,17 @@ public sealed partial class TotemNode
         else Stop(effects);
     }
 
-    /// <summary>The others have been told: nothing that comes from them matters any more.</summary>
+    /// <summary>True once the Leave message has been sent. The node ignores all further packets.</summary>
     private bool HasSaidGoodbye => _leavesSent > 0;
 
-    /// <summary>Everything accepted here is delivered here and known to be at every member; the rest of the ring may be in any state.</summary>
+    /// <summary>Returns true if every accepted local message has been delivered here and is known to be at every member. Other nodes' messages do not matter.</summary>
     private bool IsDrained() => _queue.IsEmpty && _deliveredCounter == _counter && _window.Stable >= _lastOwnSeq;
 
     private void Stop(ITotemEffects effects)
     {
         IsRunning = false;
 
-        // What has a number may still be delivered by the others: only what never got one has certainly failed.
+        // A message that has a sequence number may still be delivered by other nodes. Only messages that never got one have certainly failed.
         if (!_queue.IsEmpty)
         {
             for (var counter = _queue.HeadCounter; counter <= _counter; counter++) effects.Failed(counter);

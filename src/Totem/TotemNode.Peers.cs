@@ -2,12 +2,12 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Evidence of the links, other rings, damping, and when to try a merge (docs/protocol/deviations.md: D7, D8, D11).
+// Peer state from the link layer, discovery of other rings, flap damping and merge decisions (docs/protocol/deviations.md: D7, D8, D11).
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan AnnouncePace = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Links knows something new of a peer.</summary>
+    /// <summary>Handles a change of a peer's state or incarnation, reported by the link layer.</summary>
     public void OnPeer(Instant now, NodeId node, BootId boot, PeerState state, PeerReason reason, ITotemEffects effects)
     {
         if (!_nodes.TryPosition(node, out var position) || position == _self) return;
@@ -16,7 +16,7 @@ public sealed partial class TotemNode
         if (isReachable && peer.Boot != boot.Short) peer.Renew(boot.Short);
         if (peer.Boot != boot.Short || peer.IsReachable == isReachable) return;
         peer.IsReachable = isReachable;
-        if (reason == PeerReason.Reconfigured) peer.MemberSince = Instant.Never; // its membership ends early, but its links did not fail
+        if (reason == PeerReason.Reconfigured) peer.MemberSince = Instant.Never; // the membership ends because of a reconfiguration, which is not a flap
         _mergeBackoff = TimeSpan.Zero;
         if (!isReachable) peer.Hears = null;
         if (!IsRunning || HasSaidGoodbye) return;
@@ -25,7 +25,7 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>A peer reports whom it has two-way contact with.</summary>
+    /// <summary>Handles a peer's report of the nodes with which it has two-way contact.</summary>
     public void OnRow(Instant now, NodeId node, BootId boot, NodeSet hears, ITotemEffects effects)
     {
         if (!_nodes.TryPosition(node, out var position) || _peers[position].Boot != boot.Short) return;
@@ -43,7 +43,7 @@ public sealed partial class TotemNode
         switch (State)
         {
             case TotemState.Gather:
-                // It may have missed what was said before it was heard.
+                // The peer may have missed the Joins that were sent before it became reachable.
                 Propose(now, true, effects);
                 break;
             case TotemState.Operational:
@@ -79,7 +79,7 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>Keeps a node out of memberships for a while.</summary>
+    /// <summary>Excludes a node from new memberships for the given time.</summary>
     private void HoldOut(Instant now, int position, TimeSpan time, ITotemEffects effects)
     {
         if (time <= TimeSpan.Zero) return;
@@ -89,7 +89,7 @@ public sealed partial class TotemNode
         if (peer.HeldUntil < _timers.Due(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.HeldUntil);
     }
 
-    /// <summary>Every member learns whom some member keeps out, so that nobody tries a merge that must fail.</summary>
+    /// <summary>Shares the excluded nodes of all members through the token, so that no member attempts a merge that another would block.</summary>
     private void CollectHeldOut(Instant now)
     {
         if (_members.First == _self)
@@ -106,14 +106,14 @@ public sealed partial class TotemNode
 
     private NodeSet _heldOut;
 
-    /// <summary>A hold-down is about letting a node in: a member stays one. What one member holds out, all do, or they would part over it.</summary>
+    /// <summary>Returns true if a node must not be admitted. Current members are never excluded this way. All members adopt each other's exclusions, because disagreeing would split the ring.</summary>
     private bool IsHeldOut(Instant now, int position) =>
         !_members.Contains(position) && (_peers[position].HeldUntil > now || _heldOut.Contains(position) || IsUnknownToMember(position));
 
-    /// <summary>Members and others whose table, by their last Join, lacks a node that is in this one.</summary>
+    /// <summary>The peers whose node table, according to their last Join, lacks a node that is in this node's table.</summary>
     private NodeSet _lacking;
 
-    /// <summary>A member that does not know a node cannot be in a ring with it, and might be left out for it: the new one waits until all members know it (deviation D20).</summary>
+    /// <summary>Returns true if a live member's table lacks this node. The two cannot share a ring, and the clique rule might drop the member, so the new node waits until all members know it (deviation D20).</summary>
     private bool IsUnknownToMember(int position)
     {
         foreach (var member in _members & _lacking)
@@ -156,9 +156,9 @@ public sealed partial class TotemNode
         else ReconsiderMerge(now);
     }
 
-    /// <summary>A new ring: whose membership ended, and was it a short one?</summary>
-    /// <remarks>Only the larger part of the old ring counts, and only nodes whose links failed: who lost all the others is the one that flaps, and a
-    /// membership that a merge ended says nothing about its links.</remarks>
+    /// <summary>Updates flap damping when a new ring is installed, by checking which memberships ended and how long they lasted.</summary>
+    /// <remarks>Only the majority of the old ring counts flaps, because a node that lost all its peers is itself the one that flaps. Only unreachable nodes
+    /// count, because a membership that ended in a merge does not indicate faulty links.</remarks>
     private void NoteMemberships(Instant now, ITotemEffects effects)
     {
         var isLargerPart = 2 * (_members & _commit.Members).Count > _members.Count;
@@ -196,7 +196,7 @@ public sealed partial class TotemNode
         if (State == TotemState.Gather) ForgetJoin(now, position, effects);
         if (State != TotemState.Operational) return;
 
-        // A member of this ring that is in a later one has left this ring without a word that arrived.
+        // A member that announces a later ring has left this ring, and its Joins did not reach this node.
         if (_members.Contains(position) && _memberBoots[position] == peer.Boot && ring.Sequence > _ring.Sequence)
             EnterGather(now, GatherReason.NewInformation, position, effects);
         else ReconsiderMerge(now);
@@ -207,7 +207,7 @@ public sealed partial class TotemNode
         if (State == TotemState.Operational) SendAnnounce(now, effects);
     }
 
-    /// <summary>Tells reachable nodes outside which ring this is; nothing is sent while there are none.</summary>
+    /// <summary>Announces this ring to the reachable nodes outside it. Announcements stop while there are no such nodes.</summary>
     private void SendAnnounce(Instant now, ITotemEffects effects)
     {
         var outside = ReachablePeers() - _members;
@@ -228,7 +228,7 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.Announce, now + AnnouncePace);
     }
 
-    /// <summary>Arms or cancels the settle timer: a merge is tried when it has looked worthwhile for a while, or at once when nobody is left to wait for.</summary>
+    /// <summary>Arms or cancels the merge timer. A merge starts after it has been beneficial for a settling period, which is skipped if the merged ring would contain all configured nodes.</summary>
     private void ReconsiderMerge(Instant now)
     {
         if (State != TotemState.Operational || _isLeaving) return;
@@ -252,7 +252,7 @@ public sealed partial class TotemNode
         if (State == TotemState.Operational && IsMergeWanted(now, out _)) EnterGather(now, GatherReason.Merge, null, effects);
     }
 
-    /// <summary>A merge that changed nothing is tried again later and later, until the evidence changes.</summary>
+    /// <summary>Increases the merge backoff if a merge left the membership unchanged. A connectivity change resets the backoff.</summary>
     private void NoteMergeResult(Instant now)
     {
         if (!_isMerging) return;
@@ -273,9 +273,9 @@ public sealed partial class TotemNode
     private TimeSpan _mergeBackoff;
     private bool _isMerging;
 
-    /// <summary>Would gathering now end in a membership that is stronger for every one of its members than the ring it is in? Then nobody loses by it.</summary>
-    /// <param name="now">The present.</param>
-    /// <param name="predicted">That membership.</param>
+    /// <summary>Returns true if gathering now is predicted to produce a membership that is stronger, for each of its members, than that member's current ring. No node loses from such a merge.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="predicted">The predicted membership.</param>
     private bool IsMergeWanted(Instant now, out NodeSet predicted)
     {
         predicted = _members;
@@ -328,7 +328,7 @@ public sealed partial class TotemNode
         return first is not null || second is not null || RingOf(left).Contains(right);
     }
 
-    /// <summary>Whom a node hears, as far as this one can know it now; null when it cannot.</summary>
+    /// <summary>Returns the best known connectivity row of a node, or null if none is known.</summary>
     private NodeSet? RowOf(Instant now, int position)
     {
         if (position != _self) return _peers[position].Hears;

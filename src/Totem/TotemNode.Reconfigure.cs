@@ -2,10 +2,10 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Other nodes and times while the ring runs (deviation D20).
+// Changes the node list, votes and timeouts at run time (deviation D20).
 public sealed partial class TotemNode
 {
-    /// <summary>False while some members may have installed a ring that others have not: a gather that began now would part them.</summary>
+    /// <summary>False while some members may have installed a new ring and others not. Entering Gather during that period would separate them into different views.</summary>
     public bool IsSettled => State switch
     {
         TotemState.Operational => IsAlone || _isInstalledByAll,
@@ -13,14 +13,14 @@ public sealed partial class TotemNode
         _ => true,
     };
 
-    /// <summary>The nodes include everybody this ring cannot do without, and no member is between two rings. Who came back while others were about to forget it is kept until they are told so, or it is gone.</summary>
+    /// <summary>Returns true if the table can be adopted now: it contains all required members, and no member is between two rings. If a node rejoined while it was being removed, the change waits until that node leaves or the host supplies a table that includes it.</summary>
     public bool CanGoOnWith(NodeTable nodes) => IsSettled && nodes.Translate(Needed, _nodes).Count == Needed.Count;
 
-    /// <summary>The token came back since this node installed its ring.</summary>
+    /// <summary>True once the token has returned after this node installed its ring, which shows that all members have installed it.</summary>
     private bool _isInstalledByAll;
 
-    /// <summary>Goes on with other nodes, votes and times; sizes stay. The nodes must include this one and all members of the ring in force and of one that is being formed.</summary>
-    /// <remarks>To be called while <see cref="CanGoOnWith"/> says so. Other nodes begin a gather, which ends in a view of the same members; other votes and times do not. From this call on every set is one of the new table.</remarks>
+    /// <summary>Applies new nodes, votes and timeouts. Size limits do not change. The nodes must include this node and all members of the current ring and of any forming ring.</summary>
+    /// <remarks>Call this only if <see cref="CanGoOnWith"/> returns true. A new node list starts a Gather that ends in a view with the same members; new votes or timeouts do not. After this call, every node set refers to the new table.</remarks>
     /// <exception cref="InvariantBrokenException">A member is missing (TOTEM-11).</exception>
     public void Reconfigure(Instant now, TotemOptions options, ITotemEffects effects)
     {
@@ -43,12 +43,12 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>Nodes that <see cref="Reconfigure"/> cannot leave out now.</summary>
+    /// <summary>The nodes that the table passed to <see cref="Reconfigure"/> must currently include.</summary>
     public IReadOnlyList<NodeId> NodesNeeded => _nodes.Nodes(Needed);
 
     private NodeSet Needed => (State is TotemState.Commit or TotemState.Recovery ? _members | _commit.Members : _members).With(_self);
 
-    /// <summary>Moves everything that is kept by position. What belongs to a token or a gather under way is void: a new gather follows.</summary>
+    /// <summary>Remaps all state that is indexed by node position to the new table. Join and commit token state is discarded, because a new Gather follows.</summary>
     private void AdoptNodes(NodeTable nodes)
     {
         NodeSet Moved(NodeSet set) => nodes.Translate(set, _nodes);
@@ -70,7 +70,7 @@ public sealed partial class TotemNode
         (_members, _companions, _owed) = (Moved(_members), Moved(_companions), Moved(_owed));
         (_heldOut, _lacking) = (Moved(_heldOut), Moved(_lacking));
         (_row, _proposal) = (Moved(_row), Moved(_proposal));
-        _rowVersion++; // the same words by another table are not the same row
+        _rowVersion++; // the row must get a new version, because its contents depend on the table
         _joins = new JoinState[nodes.Count];
         (_join, _received) = (new JoinMessage(nodes), new JoinMessage(nodes));
         (_commit, _receivedCommit) = (new CommitToken(nodes), new CommitToken(nodes));
@@ -89,7 +89,7 @@ public sealed partial class TotemNode
         return moved;
     }
 
-    /// <summary>The others count by the new times too: a token that is held goes on in time for them, and one that they hold is not late here.</summary>
+    /// <summary>Reschedules the timers for new timeouts, which the other members use too. A token held here must leave before their timeout, and a token held elsewhere must not be declared lost early.</summary>
     private void AdoptTimes(Instant now, ITotemEffects effects)
     {
         if (State == TotemState.Gather)

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Old-ring messages are exchanged on the new ring, then the views are installed (TOCS'95, "Recovery Protocol").
+// The Recovery state. Old-ring frames are retransmitted on the new ring, then the transitional and regular views are installed (TOCS'95, "Recovery Protocol").
 public sealed partial class TotemNode
 {
     private const int QuietVisitsToComplete = 2;
@@ -28,7 +28,7 @@ public sealed partial class TotemNode
         PlanRecovery(effects);
     }
 
-    /// <summary>Members of the new ring that come from this node's old ring: same old ring id, not only the same node.</summary>
+    /// <summary>Returns the transitional members: the members of the new ring whose old ring id equals this node's. Having been in this node's old ring is not sufficient.</summary>
     private NodeSet Companions()
     {
         var set = NodeSet.Of(_self);
@@ -41,7 +41,7 @@ public sealed partial class TotemNode
         return set;
     }
 
-    /// <summary>Decides from the commit token, equally at every companion, who resends what and where the regular view ends.</summary>
+    /// <summary>Determines which old-ring frames this node retransmits and where the old regular view ends. It uses the commit token's states, so all transitional members agree.</summary>
     private void PlanRecovery(ITotemEffects effects)
     {
         _recoveryQueue.Clear();
@@ -56,8 +56,8 @@ public sealed partial class TotemNode
             if (state.Aru > _commit.State(best).Aru || (state.Aru == _commit.State(best).Aru && member < best)) best = member;
         }
 
-        // What the best holder has without a gap it resends alone; beyond that nobody knows who has what, so every holder offers it
-        // and takes back what it sees resent (deviation D10).
+        // The member with the highest aru alone retransmits the frames up to that aru. Above it, the commit token does not show who has which frame,
+        // so every member queues the frames that it has and dequeues a frame when another member retransmits it first (deviation D10).
         var bestAru = _commit.State(best).Aru;
         var first = best == _self ? low.Next : bestAru.Next;
         if (first <= _window.Released) first = _window.Released.Next;
@@ -77,7 +77,7 @@ public sealed partial class TotemNode
         if (inner.Ring != _ring || _ring == RingId.None) return;
         if (!_nodes.TryPosition(inner.Sender, out var sender) || !_members.Contains(sender)) return;
 
-        // Kept even if this recovery fails: the next one starts from here.
+        // The frame is kept even if this recovery fails, so that the next recovery does not need it again.
         if (sender != _self) _window.TryAdd(inner.Seq, inner.Bytes);
         _recoveryQueue.Remove(inner.Seq.Value);
     }
@@ -92,6 +92,9 @@ public sealed partial class TotemNode
         }
         else if (_token.RecoveringNode == _options.Self) _token.RecoveringNode = default;
 
+        // A visit is quiet if no member has old-ring frames left to retransmit. At the second quiet visit in a row, the token's sequence number covers all
+        // retransmissions. Once this node has received them, it is obliged to deliver the transitional members' messages even if this recovery fails (I28, D13).
+        // From the third quiet visit on, it installs the ring as soon as the retransmissions are stable.
         _quietVisits = _token.RecoveringNode == default ? _quietVisits + 1 : 0;
         if (_quietVisits == QuietVisitsToComplete) _installSeq = _token.Seq;
         if (_quietVisits >= QuietVisitsToComplete && _forming.Aru >= _installSeq) _owed |= _companions | OwedByCompanions();
@@ -120,7 +123,7 @@ public sealed partial class TotemNode
         return sent;
     }
 
-    /// <summary>Carriers of old-ring frames have done their work on arrival: they make room, so that a recovery may be longer than one window.</summary>
+    /// <summary>Marks received encapsulating frames as delivered, because their contents are extracted on arrival. This frees window space, so a recovery can be larger than one window.</summary>
     private void PassOverRecovered()
     {
         while (_forming.Delivered < _forming.Aru && DataFrame.Trusted(_forming[_forming.Delivered.Next]).IsEncapsulated)
@@ -134,7 +137,7 @@ public sealed partial class TotemNode
         return owed;
     }
 
-    /// <summary>Nobody else is there: the exchange is complete before it began.</summary>
+    /// <summary>Forms and installs a singleton ring, which needs no commit token rotation and no retransmission.</summary>
     private void FormAlone(Instant now, RingId ring, ITotemEffects effects)
     {
         _commit.Begin(ring);
@@ -153,7 +156,7 @@ public sealed partial class TotemNode
         if (!_queue.IsEmpty) UseHeld(now, mayLinger: true, effects);
     }
 
-    /// <summary>In this order: rest of the old regular view, transitional view, what is owed in it, new regular view.</summary>
+    /// <summary>Installs the new ring. Delivers, in this order: the remaining messages of the old regular view, the transitional view, the transitional messages, and the new regular view.</summary>
     private void Install(Instant now, ITotemEffects effects)
     {
         Invariant.Holds(_commit.Ring.Sequence > _ring.Sequence, "TOTEM-10", $"ring {_commit.Ring.Sequence} after {_ring.Sequence}");
@@ -163,7 +166,7 @@ public sealed partial class TotemNode
             DeliverRegularRest(effects);
             var transitional = TransitionalView(old);
             effects.InstallView(transitional);
-            DeliverTransitional(_companions | _owed | OwedByCompanions(), effects);   // its own once more: a node of an older version hands on only what is in its table
+            DeliverTransitional(_companions | _owed | OwedByCompanions(), effects);   // add the local obligations again: an older release forwards only the nodes in its own table
             old = transitional;
         }
 
@@ -176,7 +179,7 @@ public sealed partial class TotemNode
         ReconsiderMerge(now);
     }
 
-    /// <summary>Old-ring messages without a gap, up to the first safe one that nobody is known to have delivered: equal at all companions.</summary>
+    /// <summary>Delivers old-ring frames in the old regular view, up to the first gap or the first safe frame that no transitional member has delivered. All transitional members stop at the same frame.</summary>
     private void DeliverRegularRest(ITotemEffects effects)
     {
         while (_window.Delivered < _window.Aru)
@@ -189,7 +192,7 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>The remaining old-ring messages; behind a gap only those of nodes whose every message is known to be here.</summary>
+    /// <summary>Delivers the remaining old-ring frames in the transitional view. After a gap, only frames from the given senders are delivered, because only their messages are known to be complete here.</summary>
     private void DeliverTransitional(NodeSet senders, ITotemEffects effects)
     {
         for (var seq = _window.Delivered.Next; seq <= _window.High; seq = seq.Next)

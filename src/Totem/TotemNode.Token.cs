@@ -2,11 +2,11 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Ordering: what a visit of the token does (TOCS'95, "Total Ordering Protocol").
+// Message ordering: the processing of one token visit (TOCS'95, "Total Ordering Protocol").
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan RetransmitMin = TimeSpan.FromMilliseconds(5);
-    // The first quiet visit counts one: two whole rotations without news have passed at the third, and every member has seen the last frames stable.
+    // The first quiet visit counts as 1, so at 3 two full idle rotations have passed and every member has seen the last frames become stable.
     private const int IdleRotationsToHold = 3;
 
     private readonly Token _token = new();
@@ -20,8 +20,8 @@ public sealed partial class TotemNode
     private Seq _requestLimit;
     private Instant _lastTokenAt;
     private Instant? _passedAt;
-    private (RingId Ring, Instant At) _handled;   // the last token that came
-    private Instant _handledBefore;               // the last one of a ring before that
+    private (RingId Ring, Instant At) _handled;   // the ring and arrival time of the last accepted token
+    private Instant _handledBefore;               // the arrival time of the last token of the ring before that
     private bool _wasBusy;
     private TimeSpan _rotation;
     private TimeSpan _retransmitAfter;
@@ -50,20 +50,20 @@ public sealed partial class TotemNode
 
         if (peer != Predecessor(TokenMembers) || !IsMemberOrNobody(_incoming.AruNode) || !IsMemberOrNobody(_incoming.RecoveringNode))
         {
-            Malformed(peer, "token not of the predecessor, or naming strangers", effects);
+            Malformed(peer, "token is not from the predecessor, or names non-members", effects);
             return;
         }
 
         if (Seq.Distance(TokenWindow.Released, _incoming.Seq) > (ulong)_options.WindowFrames)
         {
-            Malformed(peer, "token beyond the window", effects);
+            Malformed(peer, "token sequence number is beyond the receive window", effects);
             return;
         }
 
         if (_incoming.Seq < TokenWindow.High)
         {
-            // Somebody numbered frames without the token: no number on this ring is safe to give.
-            Malformed(peer, "token behind the frames", effects);
+            // A node assigned sequence numbers without holding the token, so any further number on this ring could be a duplicate.
+            Malformed(peer, "token sequence number is lower than that of a received frame", effects);
             EnterGather(now, GatherReason.NewInformation, peer, effects);
             return;
         }
@@ -84,7 +84,7 @@ public sealed partial class TotemNode
         Visit(now, effects);
     }
 
-    /// <summary>When this node last handled a token of another ring than this one, also of one that it never installed; zero: it handled none since its start.</summary>
+    /// <summary>Returns the last time this node handled a token of any ring other than the given one, including rings that it never installed. Returns zero if there was none since startup.</summary>
     public Instant LastTokenBefore(RingId ring) => _handled.Ring == ring ? _handledBefore : _handled.At;
 
     private void NoteHandled(Instant now, RingId ring)
@@ -95,9 +95,10 @@ public sealed partial class TotemNode
 
     private bool IsMemberOrNobody(NodeId node) => node == default || (_nodes.TryPosition(node, out var position) && TokenMembers.Contains(position));
 
-    /// <summary>One visit: serve, ask, recover, send, settle aru, pass on or hold, deliver.</summary>
+    /// <summary>Processes one token visit: serves and adds retransmission requests, continues recovery, sends new frames, updates the aru, forwards or holds the token, and delivers.</summary>
     private void Visit(Instant now, ITotemEffects effects)
     {
+        // Safe delivery rule of TOCS'95: a frame is stable once the token's aru has covered it on two successive visits.
         var stable = _token.Aru < _previousAru ? _token.Aru : _previousAru;
         _requestLimit = _options.PostTokenBytes > 0 ? _previousSeq : _token.Seq;
         if (State == TotemState.Recovery) PassOverRecovered();
@@ -155,7 +156,7 @@ public sealed partial class TotemNode
         if (State == TotemState.Operational) DeliverReady(effects);
     }
 
-    /// <summary>Something on this node is held for as long as the token comes back: an idle one moves twice as often, so that a holder outlives the time in which a lost member stops it.</summary>
+    /// <summary>True if leases on this node depend on token rotation. An idle token then rotates twice as often, so that a lease outlasts the pause that a member failure causes.</summary>
     public bool HasLeases { get; set; }
 
     private TimeSpan HoldTime => _options.LinkDown / (HasLeases ? 6 : 3);
@@ -168,7 +169,7 @@ public sealed partial class TotemNode
     private bool MaySendNew() =>
         !_queue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.WindowFrames / 2;
 
-    /// <summary>Multicasts again what others miss and this node has; what it lacks too stays on the token.</summary>
+    /// <summary>Retransmits the requested frames that this node has, and returns the bytes sent. Requests that it cannot serve stay on the token.</summary>
     private int ServeRequests(ITotemEffects effects)
     {
         if (_token.RequestCount == 0) return 0;
@@ -207,7 +208,7 @@ public sealed partial class TotemNode
         first = Seq.None;
     }
 
-    /// <summary>Asks for every frame this node misses up to the limit, unless somebody asked already.</summary>
+    /// <summary>Adds retransmission requests for the frames that this node lacks, up to the request limit, unless the token already requests them.</summary>
     private void RequestMissing()
     {
         var window = TokenWindow;
@@ -231,7 +232,7 @@ public sealed partial class TotemNode
         return false;
     }
 
-    /// <summary>Numbers, stores and multicasts new frames; the part that may follow the token is left for <see cref="SendTail"/>.</summary>
+    /// <summary>Sequences, stores and multicasts new frames, and returns their total size. Frames that may be sent after the token are left for <see cref="SendTail"/>.</summary>
     private int SendNew(int allowance, ref Seq tail, ITotemEffects effects)
     {
         var sent = 0;
@@ -258,10 +259,10 @@ public sealed partial class TotemNode
         effects.Flush();
     }
 
-    /// <summary>Packs the next frame of this node and stores it; returns its length.</summary>
+    /// <summary>Packs and stores this node's next frame, and returns its length.</summary>
     private int AddFrame()
     {
-        // Every frame leaves room for the header that carries it through a recovery.
+        // Leave space for the additional header that encapsulates the frame during recovery.
         var limit = Math.Min(_frameBytes, FrameBytesMax) - DataFrame.HeaderBytes;
         var buffer = _pool.Rent(limit);
         var body = _queue.Pack(buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
@@ -273,7 +274,7 @@ public sealed partial class TotemNode
         return DataFrame.HeaderBytes + body;
     }
 
-    /// <summary>The aru rule of TOCS'95: whoever lacks messages lowers the token's aru to what it has, and it alone raises it again. A frame counts as received here only once it was handed to the network.</summary>
+    /// <summary>Applies the aru rule of TOCS'95: a node that lacks frames lowers the token's aru to its own, and only that node raises it again. A local frame counts as received only after it has been sent.</summary>
     private void UpdateAru(Seq tail)
     {
         var aru = TokenWindow.Aru;
@@ -297,12 +298,12 @@ public sealed partial class TotemNode
         _retransmitAfter = RetransmitStart;
         _passedAt = now;
 
-        // Somebody will hold this token: it is late only after that.
+        // Another node is about to hold this token, so the retransmission timeout must include the hold time.
         var isHeldNext = State == TotemState.Operational && _token.IdleRotations >= IdleRotationsToHold - 1 && _token.LastSender != _options.Self;
         SendStoredToken(now + (isHeldNext ? (HoldTime * 1.1) + _retransmitAfter : _retransmitAfter), effects);
     }
 
-    /// <summary>Sends the stored token or commit token; it is sent again until there is a sign of progress.</summary>
+    /// <summary>Sends the stored token or commit token, and arms the timer that retransmits it until there is a sign of progress.</summary>
     private void SendStoredToken(Instant again, ITotemEffects effects)
     {
         effects.SendTo(_tokenTarget, _tokenPacket.AsSpan(0, _tokenPacketLength));
@@ -343,8 +344,8 @@ public sealed partial class TotemNode
         EnterGather(now, reason, null, effects);
     }
 
-    /// <summary>Time between two visits of a token that nobody held meanwhile. Falls at once and rises slowly: a rotation that waited for a lost token
-    /// must not make the next lost token wait longer.</summary>
+    /// <summary>Updates the rotation time estimate from rotations in which no node held the token. The estimate falls immediately but rises slowly, so that a rotation delayed
+    /// by a lost token does not lengthen the next retransmission timeout.</summary>
     private void MeasureRotation(Instant now)
     {
         var rotation = now - _lastTokenAt;
@@ -358,7 +359,7 @@ public sealed partial class TotemNode
         Counters.RotationNanoseconds = rotation.Ticks * 100;
     }
 
-    /// <summary>The group decides: a member that does not receive what the others have for too long is left out (deviation D9).</summary>
+    /// <summary>Enters Gather and returns true if another member has kept the aru from advancing for too long. The other members make this decision, not the failing one (deviation D9).</summary>
     private bool LeavesOutWhoDoesNotReceive(Instant now, ITotemEffects effects)
     {
         if (_token.AruNode == default || _token.Aru != _stuckAru || _stuckSince == default)
@@ -373,7 +374,7 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>Whoever begins to gather, every member that saw aru stand still keeps the same node out: else the rule for cliques could leave out a witness.</summary>
+    /// <summary>On entering Gather for any reason, excludes a member that has blocked the aru. Every member that saw the blockage must exclude the same node, or the clique rule could drop a healthy member that detected it instead.</summary>
     private void HoldOutWhoDoesNotReceive(Instant now, ITotemEffects effects)
     {
         var (since, node) = (_stuckSince, _token.AruNode);

@@ -2,10 +2,10 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>One member of one Totem ring: orders messages, installs views. Decides everything, touches nothing.</summary>
+/// <summary>One node's instance of the Totem single-ring protocol, which totally orders messages and installs membership views. It performs no I/O.</summary>
 /// <remarks>
-/// Single-threaded and deterministic. TOCS'95 with the deviations of docs/protocol/deviations.md. Inputs: packets of authentic peers, evidence
-/// of the links, ticks, submits, a finished reservation. Output: verbs on <see cref="ITotemEffects"/>.
+/// Single-threaded and deterministic. Implements TOCS'95 with the deviations in docs/protocol/deviations.md. The inputs are authenticated packets, peer
+/// state from the link layer, ticks, submitted messages and completed reservations. The outputs are calls on <see cref="ITotemEffects"/>.
 /// </remarks>
 public sealed partial class TotemNode
 {
@@ -21,7 +21,7 @@ public sealed partial class TotemNode
     private Cliques _cliques;
     private readonly byte[] _packet = new byte[Math.Max(CommitToken.BytesMax, JoinMessage.BytesMax)];
 
-    // The ring this node last installed. Its members and their boots are fixed; the window still fills while the next ring is gathered.
+    // The last installed ring. Its members and their incarnations are fixed, but its window keeps receiving frames while the next ring forms.
     private RingId _ring;
     private View? _view;
     private NodeSet _members;
@@ -36,12 +36,12 @@ public sealed partial class TotemNode
     private ulong _counter;
     private ulong _deliveredCounter;
 
-    /// <summary>A node that has not started.</summary>
-    /// <param name="options">Settings.</param>
-    /// <param name="boot">Short boot id of this start, unique for ever.</param>
-    /// <param name="ringSequence">Highest ring sequence an earlier start may have used.</param>
-    /// <param name="reservedUpTo">Sequences up to this are durable for this start.</param>
-    /// <param name="frameBytes">Largest packet the links carry in one datagram.</param>
+    /// <summary>Creates a node that is inactive until <see cref="Start"/> is called.</summary>
+    /// <param name="options">The ring settings.</param>
+    /// <param name="boot">The short id of this incarnation, which must never be reused.</param>
+    /// <param name="ringSequence">The highest ring sequence number that an earlier incarnation may have used.</param>
+    /// <param name="reservedUpTo">The highest ring sequence number already durably reserved for this incarnation.</param>
+    /// <param name="frameBytes">The size of the largest packet that the link layer sends in one datagram.</param>
     public TotemNode(TotemOptions options, ulong boot, ulong ringSequence, ulong reservedUpTo, int frameBytes)
     {
         _options = options;
@@ -68,32 +68,32 @@ public sealed partial class TotemNode
         _frameBytes = frameBytes;
     }
 
-    /// <summary>The state of the protocol.</summary>
+    /// <summary>The current protocol state.</summary>
     public TotemState State { get; private set; } = TotemState.Gather;
 
-    /// <summary>The regular view in force; null before the first.</summary>
+    /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _view;
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline => _timers.Earliest;
 
-    /// <summary>Counters since the start.</summary>
+    /// <summary>Ring protocol counters since this node started.</summary>
     public TotemCounters Counters { get; } = new();
 
-    /// <summary>Payload bytes waiting for the token.</summary>
+    /// <summary>The number of payload bytes waiting for the token in the send queue.</summary>
     public int QueuedBytes => _queue.Bytes;
 
-    /// <summary>What one visit of the token may send.</summary>
+    /// <summary>The maximum number of bytes that this node sends per token visit.</summary>
     public int VisitBytes => _options.VisitBytes;
 
-    /// <summary>Messages waiting for the token.</summary>
+    /// <summary>The number of messages waiting for the token in the send queue.</summary>
     public int QueuedMessages => _queue.Count;
 
     private bool IsRunning { get; set; }
 
     private bool IsAlone => _members.Count == 1;
 
-    /// <summary>Gathers the first ring.</summary>
+    /// <summary>Starts the protocol by entering Gather to form the first ring.</summary>
     public void Start(Instant now, ITotemEffects effects)
     {
         IsRunning = true;
@@ -102,7 +102,7 @@ public sealed partial class TotemNode
         EnterGather(now, GatherReason.Started, null, effects);
     }
 
-    /// <summary>A packet of an authentic peer.</summary>
+    /// <summary>Handles an authenticated packet from a peer.</summary>
     public void OnPacket(Instant now, NodeId from, BootId boot, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         if (!IsRunning || HasSaidGoodbye || !_nodes.TryPosition(from, out var peer) || peer == _self) return;
@@ -122,7 +122,7 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>Does what is due.</summary>
+    /// <summary>Runs the timers that are due.</summary>
     public void OnTick(Instant now, ITotemEffects effects)
     {
         if (!IsRunning || _timers.Earliest > now) return;
@@ -140,14 +140,14 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>A message of this node. It is ordered at the next visit of the token; <see cref="OnSubmitted"/> follows a batch of submits.</summary>
+    /// <summary>Queues a message to be ordered at the next token visit. Call <see cref="OnSubmitted"/> after each batch of submits.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) => Submit([], payload, level, service, whoWaits);
 
-    /// <summary>The same for a message that a layer above wrote a header of at most <see cref="TotemOptions.HeaderBytesMax"/> for.</summary>
+    /// <summary>Queues a message with an upper-layer header of at most <see cref="TotemOptions.HeaderBytesMax"/> bytes.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) =>
         Submit(header, payload, level, service, whoWaits, _options.MessageBytesMax);
 
-    /// <summary>Submits a message that the cluster cannot form without. Its limit is <see cref="TotemOptions.EssentialBytesMax"/>.</summary>
+    /// <summary>Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.EssentialBytesMax"/>.</summary>
     public SubmitResult SubmitEssential(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits) =>
         Submit([], payload, level, service, whoWaits, TotemOptions.EssentialBytesMax);
 
@@ -162,7 +162,7 @@ public sealed partial class TotemNode
         return new SubmitResult(SubmitStatus.Accepted, _counter);
     }
 
-    /// <summary>A batch of submits is complete: a held token is used, or asked for.</summary>
+    /// <summary>Ends a batch of submits. Sends the messages if this node holds the token, and otherwise requests the token.</summary>
     public void OnSubmitted(Instant now, ITotemEffects effects)
     {
         if (!IsRunning || HasSaidGoodbye || _queue.IsEmpty || State != TotemState.Operational || MayWaitForNext()) return;
@@ -171,7 +171,7 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>The reservation asked for is durable.</summary>
+    /// <summary>Reports that the requested reservation of ring sequence numbers is durable.</summary>
     public void OnReserved(Instant now, ulong upTo, ITotemEffects effects)
     {
         _reservedUpTo = Math.Max(_reservedUpTo, upTo);
@@ -180,13 +180,13 @@ public sealed partial class TotemNode
         if (IsRunning && State == TotemState.Gather) CheckConsensus(now, effects);
     }
 
-    /// <summary>No ring that this node knows has a higher sequence.</summary>
+    /// <summary>The highest ring sequence number known to this node.</summary>
     public ulong HighestSequence => _ringSequenceMax;
 
-    /// <summary>A number that later rings have to be above, also after a restart.</summary>
+    /// <summary>Ensures that all later rings have a higher sequence number than the given one, even after a restart.</summary>
     public void OnSequence(ulong sequence, ITotemEffects effects) => SawRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
 
-    /// <summary>This node slept. After a long sleep nothing it knows of the ring holds: it gathers anew.</summary>
+    /// <summary>Handles a stall of this node. After a long stall its view may be outdated, so it enters Gather (deviation D15).</summary>
     public void OnStall(Instant now, TimeSpan slept, bool isLong, ITotemEffects effects)
     {
         if (!IsRunning || HasSaidGoodbye) return;
@@ -195,22 +195,22 @@ public sealed partial class TotemNode
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }
 
-    /// <summary>The members must not go on by what this ring has told them, and cannot be told so in time.</summary>
+    /// <summary>Forces a new ring. Used when the other members must stop relying on information from this ring and a message would not reach them in time.</summary>
     public void OnUnheard(Instant now, ITotemEffects effects)
     {
         if (IsRunning && !HasSaidGoodbye && !_isLeaving && State == TotemState.Operational) EnterGather(now, GatherReason.Unheard, null, effects);
     }
 
-    /// <summary>The largest packet that travels in one datagram changed.</summary>
+    /// <summary>Sets the size of the largest packet that fits in one datagram.</summary>
     public void OnFrameLimit(int frameBytes) => _frameBytes = Math.Min(frameBytes, FrameBytesMax);
 
-    /// <summary>After a stall the sockets are read before anything is declared lost.</summary>
+    /// <summary>The delay of overdue timers after a stall, which lets the host read its sockets before anything is declared lost.</summary>
     private static readonly TimeSpan StallGrace = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Frames larger than this would not fit the pool's buffers.</summary>
+    /// <summary>The maximum frame size in bytes. Larger frames would not fit in the pool's buffers.</summary>
     private const int FrameBytesMax = 60_000;
 
-    /// <summary>Ring sequences are reserved in blocks of this size, half a block ahead of use.</summary>
+    /// <summary>The number of ring sequence numbers reserved on disk at a time. The next block is requested when half a block remains.</summary>
     public const ulong ReservationBlock = 1024;
 
     private void EnsureReserved(ITotemEffects effects)
@@ -256,10 +256,10 @@ public sealed partial class TotemNode
 
     private void CheckInvariants()
     {
-        Invariant.Holds(_window.Aru <= _window.High && _window.Released <= _window.Delivered, "TOTEM-4", $"all to {_window.Aru}, high {_window.High}, released {_window.Released}, delivered {_window.Delivered}");
+        Invariant.Holds(_window.Aru <= _window.High && _window.Released <= _window.Delivered, "TOTEM-4", $"aru {_window.Aru}, high {_window.High}, released {_window.Released}, delivered {_window.Delivered}");
         if (State != TotemState.Operational) return;
         Invariant.Holds(_members.Contains(_self) && _view is not null, "TOTEM-5", $"node {_self} of {_members.Count} members");
-        Invariant.Holds(_window.Delivered <= _window.Aru, "TOTEM-6", $"delivered {_window.Delivered}, all to {_window.Aru}");
+        Invariant.Holds(_window.Delivered <= _window.Aru, "TOTEM-6", $"delivered {_window.Delivered}, aru {_window.Aru}");
         Invariant.Holds(_ring.Sequence <= _reservedUpTo, "TOTEM-7", $"ring {_ring.Sequence}, reserved {_reservedUpTo}");
     }
 }

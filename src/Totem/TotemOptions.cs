@@ -2,55 +2,55 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>Immutable settings of one node's ring. Equal on all nodes but for Self.</summary>
+/// <summary>The immutable ring settings of one node. They are identical on all nodes except for Self.</summary>
 public sealed record TotemOptions
 {
     /// <summary>All configured nodes.</summary>
     public required NodeTable Nodes { get; init; }
 
-    /// <summary>This node.</summary>
+    /// <summary>This node's id.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>Votes by table position, used as opaque weights when a clique has to be chosen; missing entries are 1.</summary>
+    /// <summary>The votes of each node by table position, used only as weights to choose between cliques. Missing entries default to 1.</summary>
     public IReadOnlyList<ulong> Votes { get; init; } = [];
 
-    /// <summary>No token for this long: the ring is given up. Default 1 s (lan).</summary>
+    /// <summary>The token loss timeout, after which the node abandons the ring and enters Gather. The default is 1 s (profile lan).</summary>
     public TimeSpan Token { get; init; } = TimeSpan.FromMilliseconds(1000);
 
-    /// <summary>Members that do not agree for this long are left out. Default 1.2 x token.</summary>
+    /// <summary>The consensus timeout, after which nodes that have not agreed are excluded. The default is 1.2 times the token timeout.</summary>
     public TimeSpan Consensus { get; init; } = TimeSpan.FromMilliseconds(1200);
 
-    /// <summary>A silent link is down after this time; a held token is re-sent at a third of it.</summary>
+    /// <summary>The time after which a silent link is marked down. An idle token is passed on after a third of this time, or a sixth while leases are in use.</summary>
     public TimeSpan LinkDown { get; init; } = TimeSpan.FromMilliseconds(600);
 
-    /// <summary>Joins are repeated at this pace while gathering.</summary>
+    /// <summary>The interval at which Join messages are retransmitted in the Gather state.</summary>
     public TimeSpan Join { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Bytes that a layer above may put before a message, beyond <see cref="MessageBytesMax"/>.</summary>
+    /// <summary>The maximum size in bytes of an upper-layer header, which does not count towards <see cref="MessageBytesMax"/>.</summary>
     public const int HeaderBytesMax = 64;
 
-    /// <summary>Limit of the messages in which members exchange their state, whatever <see cref="MessageBytesMax"/> is.</summary>
+    /// <summary>The size limit in bytes for state exchange messages, which applies regardless of <see cref="MessageBytesMax"/>.</summary>
     public const int EssentialBytesMax = 16 * 1024 * 1024;
 
-    /// <summary>Largest message in bytes.</summary>
+    /// <summary>The maximum message size in bytes.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Submitted bytes waiting for the token; more are refused (one message always fits).</summary>
+    /// <summary>The capacity of the send queue in bytes. Further messages are rejected, but an empty queue accepts any single message.</summary>
     public int QueueBytesMax { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Bytes all members together may multicast in one rotation.</summary>
+    /// <summary>The flow control window: the number of bytes that all members together may multicast in one token rotation.</summary>
     public int WindowBytes { get; init; } = 512 * 1024;
 
-    /// <summary>Bytes one member may multicast in one visit of the token.</summary>
+    /// <summary>The maximum number of bytes that one member may multicast in one token visit.</summary>
     public int VisitBytes { get; init; } = 192 * 1024;
 
-    /// <summary>Bytes of a visit that may be multicast after the token has left (accelerated ring); 0 = classic.</summary>
+    /// <summary>The number of bytes per visit that may be multicast after the token has been forwarded (Accelerated Ring). Zero selects classic Totem.</summary>
     public int PostTokenBytes { get; init; }
 
-    /// <summary>Frames that may be in flight and not yet stable; a power of two.</summary>
+    /// <summary>The maximum number of frames that are in flight and not yet stable. Must be a power of two.</summary>
     public int WindowFrames { get; init; } = 16384;
 
-    /// <summary>The profiles of the configuration: fast, lan or wan.</summary>
+    /// <summary>Returns a copy with the timeouts of a timing profile (fast, lan or wan).</summary>
     public TotemOptions WithProfile(TimeSpan token, TimeSpan consensus, TimeSpan linkDown) =>
         this with { Token = token, Consensus = consensus, LinkDown = linkDown };
 }
