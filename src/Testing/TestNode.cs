@@ -238,7 +238,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     void INodeObserver.Failed(ulong counter)
     {
-        if (_receipts.Remove(counter, out var receipt)) receipt.Fail("never ordered: this node is leaving the cluster");
+        if (_receipts.Remove(counter, out var receipt)) receipt.Fail("not sent: this node is leaving the cluster");
     }
 
     void INodeEffects.Reserve(ulong upTo)

@@ -24,7 +24,7 @@ internal static class WitnessProcess
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         var until = Load(configuration).Current.ExpiresAt;
-        output.WriteLine($"{line.ConfigFile}: good: witness at {configuration.Listen} for {Served(configuration)}");
+        output.WriteLine($"{line.ConfigFile}: valid: witness at {configuration.Listen} for {Served(configuration)}");
         if (until <= DateTime.UtcNow) output.WriteLine($"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
         return ExitCode.Ok;
     }
