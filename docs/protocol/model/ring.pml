@@ -1,10 +1,14 @@
 /*
- * Token loss -> gather -> commit -> recovery of one Totem ring of three nodes: README.md says what is modelled, what is not, and how to read a counterexample.
- * The names are those of src/Totem (TotemNode.Gather.cs, .Commit.cs, .Recovery.cs); D-numbers are those of ../deviations.md, I-numbers those of ../invariants.md.
+ * Models token loss, gather, commit and recovery in a Totem ring of three nodes. README.md explains the scope of the model and how
+ * to read a counterexample. The model follows src/Totem (TotemNode.Gather.cs, .Commit.cs, .Recovery.cs). D-numbers refer to
+ * ../deviations.md and I-numbers to ../invariants.md. Companions are nodes that move together from one ring to the next.
  *
- * Faults: LOSSES datagrams (a Join or a frame to one receiver; a token, which stands for it and everything sent again in its place), CRASHES nodes,
- * EARLY timers that expire while datagrams are still under way, COPIES of a Join or commit token that arrive again at any later time.
- * MUTANT plants one fault of the protocol: README.md lists them with the assertion that finds each.
+ * These parameters bound the faults in one run:
+ *   LOSSES   lost datagrams: a Join or a frame to one receiver, or a token together with all its retransmissions
+ *   CRASHES  crashed nodes
+ *   EARLY    long timers that expire while datagrams are still in flight
+ *   COPIES   duplicates of a Join or a commit token, which arrive at any later time
+ * MUTANT inserts one known protocol bug. README.md lists the mutants and the assertion that detects each.
  */
 #ifndef LOSSES
 #define LOSSES 2
@@ -19,19 +23,19 @@
 #define COPIES 0
 #endif
 #ifndef MESSAGES
-#define MESSAGES 1                    /* 0: views only */
+#define MESSAGES 1                    /* 0 checks views only, without messages */
 #endif
 #ifndef MUTANT
 #define MUTANT 0
 #endif
 #ifndef RINGS
-#define RINGS 7                       /* rings that some node is in or forms at one time, counted from 1 */
+#define RINGS 7                       /* size of the table of rings that are in use or being formed; index 0 is unused */
 #endif
-#define SEQUENCES 12                  /* ring sequences of one run: more is a livelock */
+#define SEQUENCES 12                  /* bound on ring sequence numbers in one run; reaching it counts as a livelock */
 
 #define N 3
 #define ALL 7
-#define OLD 1                         /* the ring everybody is in at the start; 0 = none */
+#define OLD 1                         /* index of the initial ring, which contains all nodes; index 0 means no ring */
 #define BIT(x) (1 << (x))
 #define HAS(set, x) (((set) >> (x)) & 1)
 #define FIRST(set) (HAS(set, 0) -> 0 : (HAS(set, 1) -> 1 : 2))
@@ -39,33 +43,34 @@
 #define NEXT(set, x) (HAS(set, ((x) + 1) % N) -> ((x) + 1) % N : (HAS(set, ((x) + 2) % N) -> ((x) + 2) % N : (x)))
 #define MIN(x, y) ((x) < (y) -> (x) : (y))
 
-mtype = { operational, gathering, committing, recovering, dead };       /* of a node */
-mtype = { nothing, commitToken, token, resting };                       /* of a ring: what is under way on it. resting = it circulates and all members are operational */
+mtype = { operational, gathering, committing, recovering, dead };       /* the state of a node */
+mtype = { nothing, commitToken, token, resting };                       /* what is in flight on a ring; resting means that the token circulates and all members are operational */
 
-/* One attempt to form a ring: what its tokens carry. A member writes its part once, so the table and `visits` are what the token says at any moment. */
+/* One attempt to form a ring, with the content of its tokens. Each member writes its entry once, so these fields and `visits`
+   always equal the content of the token. */
 typedef Ring {
     byte sequence; byte representative; byte members;
-    byte epoch[N];                    /* gather of each member that agreed */
-    byte old[N];                      /* the ring each member comes from ... */
-    byte aru[N]; byte high[N]; byte delivered[N]; byte owed[N];         /* ... and its OldRingState there */
-    byte committed;                   /* members that accepted the commit token (not on the wire: for the assertions) */
-    mtype kind; byte at; byte visits; /* the token under way and where it goes */
-    byte seq; byte tokenAru; byte aruNode; byte requests; byte carries[5];  /* the ordering token of a recovery: frames 1..seq carry messages of the old ring */
-    bool started                      /* the representative has made the first token */
+    byte epoch[N];                    /* the gather epoch in which each member agreed */
+    byte old[N];                      /* each member's old ring */
+    byte aru[N]; byte high[N]; byte delivered[N]; byte owed[N];         /* each member's OldRingState in its old ring */
+    byte committed;                   /* the members that accepted the commit token; not on the wire, only for assertions */
+    mtype kind; byte at; byte visits; /* the token in flight, its next receiver and its visit count */
+    byte seq; byte tokenAru; byte aruNode; byte requests; byte carries[5];  /* the recovery's ordering token; frames 1..seq carry old-ring messages */
+    bool started                      /* true once the representative has created the first ordering token */
 };
 
 typedef Node {
     mtype state; byte ring; byte reach; byte epoch; byte sequenceMax;
     byte silent; byte failed; byte expiries; byte row; byte proposal;
-    byte known; byte joinEpoch[N]; byte joinProposal[N]; byte joinRow[N];   /* Joins of this gather */
-    byte gathers; byte rebuffed; bool merging;                              /* peers that gather, as far as it knows; those whose Joins it does not follow; a gather that began as a merge */
-    byte announced[N];                /* sequence of the ring each other node announced last */
-    byte commit;                      /* the ring being formed */
-    byte have; byte delivered;        /* messages of the first ring: a set, and up to which number they are delivered */
+    byte known; byte joinEpoch[N]; byte joinProposal[N]; byte joinRow[N];   /* the Joins received in this gather */
+    byte gathers; byte rebuffed; bool merging;                              /* peers known to be gathering; peers whose Joins are ignored (merge backoff); true if this gather began as a merge */
+    byte announced[N];                /* the ring sequence number that each other node announced last */
+    byte commit;                      /* the ring that is being formed */
+    byte have; byte delivered;        /* the initial ring's messages: the set received, and the highest number delivered */
     byte queue; byte frames; byte quiet; byte installSeq; byte previousAru; byte owed
 };
 
-/* The Join a node sent last, and who has not got it yet. A later one takes the place of an earlier one. */
+/* A node's latest Join, and the nodes that have not received it yet. A later Join replaces an earlier one. */
 typedef Join { byte epoch; byte proposal; byte row; byte sequenceMax; byte to };
 
 Node n[N];
@@ -73,29 +78,30 @@ Ring r[RINGS];
 Join joins[N];
 byte announceTo[N];
 byte alive = ALL;
-byte moving;                          /* tokens under way */
+byte moving;                          /* the number of tokens in flight */
 byte losses = LOSSES, crashes = CRASHES, early = EARLY, copies = COPIES;
 
-/* A copy that arrives at any later time. */
+/* A duplicate datagram, which may arrive at any later time. */
 mtype copyKind = nothing; byte copyTo; byte copyFrom; byte copyRing; byte copyVisits; Join copyJoin;
 
-/* The two messages of the first ring: their senders; the second is safe, the first is agreed (SAFE_FIRST turns that round). */
+/* The senders of the initial ring's two messages. The first message is agreed and the second is safe; SAFE_FIRST reverses that. */
 byte sender[3]; bool isDrawn, isSafeStable, isSafeDelivered;
-#define HAS_DRAWN 4                   /* a bit of Node.have */
+#define HAS_DRAWN 4                   /* a bit in Node.have, set once the node's messages have been chosen */
 #ifdef SAFE_FIRST
 #define IS_SAFE(m) ((m) == 1)
 #else
 #define IS_SAFE(m) ((m) == 2)
 #endif
 
-/* What each node delivered of the first ring, and on the way into which ring: the record the assertions judge. */
+/* The history that the assertions check: each node's deliveries from the initial ring, its next ring and its companions. */
 byte inRegular[N]; byte inTransitional[N]; byte wentTo[N]; byte cameAlong[N];
 
 #define NOTHING_TO_DO 0
 #define PROPOSE 1
 #define PROPOSE_AND_TELL 2
 
-/* Scratch of one step, zero between steps. (`hidden` would be wrong: the verifier does not restore it when it goes back to another choice within a step.) */
+/* Scratch variables of one step, reset to zero between steps. They must not be `hidden`, because the verifier does not restore
+   hidden variables when it backtracks to another choice within a step. */
 byte a, b, c, set, low, best, bestAru, end, top, m, stable, x, y;
 byte joinHereEpoch, joinHereProposal, joinHereRow, joinHereSequenceMax;
 byte event, from, ring, todo, installing;
@@ -118,7 +124,7 @@ inline clearScratch() {
 
 inline sawSequence(i, value) { n[i].sequenceMax = (n[i].sequenceMax < (value) -> (value) : n[i].sequenceMax) }
 
-inline leaveToken(i) {                /* the token will stop at a node that does not take part any more */
+inline leaveToken(i) {                /* the token stops circulating, because node i no longer forwards it */
     if
     :: r[n[i].ring].kind == resting -> r[n[i].ring].kind = nothing
     :: else
@@ -136,11 +142,11 @@ inline beginGather(i, isMerge) {
     printf("   %d gathers (epoch %d)\n", i, n[i].epoch)
 }
 
-/* Whom `who` hears, as far as i can know: by its Join, else by its heartbeats. */
+/* True if, as far as node i knows, `who` has contact with `whom`. Uses the Join of `who` if there is one, and otherwise its heartbeats. */
 #define HEARS(i, who, whom) ((who) == (i) -> HAS(n[i].row, whom) : (HAS(n[i].known, who) -> HAS(n[i].joinRow[who], whom) : ((whom) == (i) || HAS(n[who].reach, whom))))
 #define PAIR(i, l, h) (HAS(set, l) && HAS(set, h) && HEARS(i, l, h) && HEARS(i, h, l))
 
-/* The best clique of the hearing matrix that has i in it, for three nodes of one vote each (D7). */
+/* Sets b to the clique of the connectivity matrix that node i proposes, for three nodes with one vote each (D7). */
 inline clique(i) {
     set = BIT(i) | n[i].known;
     for (a : 0 .. N - 1) {
@@ -174,7 +180,7 @@ inline sendJoin(i) {
     printf("   %d sends its Join: epoch %d, proposal %d, row %d\n", i, n[i].epoch, n[i].proposal, n[i].row)
 }
 
-/* Computes the proposal anew; tells the others when it, or this node's row, changed. */
+/* Recomputes node i's proposal. Sends a Join if the proposal or the node's row changed, or if `because` is true. */
 inline propose(i, because) {
     news = because;
     set = BIT(i) | (n[i].reach & ~n[i].silent & ~n[i].failed);
@@ -221,7 +227,7 @@ inline onJoin(i, j) {
         if
         :: HAS(MEMBERS(i), j) && joinHereEpoch <= r[n[i].ring].epoch[j]
         :: HAS(MEMBERS(i), j) && joinHereEpoch > r[n[i].ring].epoch[j] -> beginGather(i, false); takeJoin(i, j)
-        :: else ->                                            /* a merge makes every ring of less than three stronger */
+        :: else ->                                            /* a Join from a non-member; with three nodes, a merge always gives a stronger ring */
             n[i].gathers = n[i].gathers | BIT(j);
             if
             :: HAS(n[i].rebuffed, j)
@@ -287,8 +293,10 @@ inline onConsensusTimer(i) {
 
 /* ---- commit ---- */
 
-/* What i has and has delivered of the first ring is drawn when it is first told: who sent the two messages, whether the safe one is known to be everywhere
-   (then one node, whichever, may have delivered it: that two have makes no difference to those they come along with), which frames are missing where (each is a loss). Drawing it at the start would multiply every gather by it. */
+/* Chooses which messages of the initial ring node i has received and delivered. The choice is made when the node first reports
+   its state, because choosing at the start would multiply the states of every gather. It covers the senders of the two messages,
+   the frames that the node lacks (each counts as a loss), and whether the safe message is known to be stable. If it is stable,
+   any one node may have delivered it. A second such node would make no difference to their companions. */
 inline drawMessages(i) {
     if
     :: MESSAGES && n[i].ring == OLD && n[i].have == 0 ->
@@ -339,11 +347,11 @@ inline ownState(i, k) {
 inline form(i) {
     x = 0;
     for (a : 1 .. RINGS - 1) {
-        assert(r[a].members == 0 || r[a].sequence != n[i].sequenceMax + 1 || r[a].representative != i);     /* I7: a ring id names one ring */
+        assert(r[a].members == 0 || r[a].sequence != n[i].sequenceMax + 1 || r[a].representative != i);     /* I7: a ring id identifies exactly one ring */
         x = (r[a].members == 0 -> a : x)
     }
-    assert(x != 0);                                           /* of the model, not of the protocol: RINGS is too small */
-    assert(n[i].sequenceMax < SEQUENCES);                     /* rings are tried without end */
+    assert(x != 0);                                           /* a limit of the model, not of the protocol: fails if RINGS is too small */
+    assert(n[i].sequenceMax < SEQUENCES);                     /* fails if ring formation is retried forever (livelock) */
     r[x].sequence = n[i].sequenceMax + 1; r[x].representative = i; r[x].members = n[i].proposal;
     for (a : 0 .. N - 1) {
         if
@@ -362,7 +370,7 @@ inline form(i) {
         n[i].state = recovering;
         installing = x; r[x].kind = resting
 #if MUTANT == 2
-    :: n[i].proposal != BIT(i) ->                              /* the commit rounds dropped: the representative installs what was proposed */
+    :: n[i].proposal != BIT(i) ->                              /* mutant: the representative installs the proposal without the commit rounds */
         n[i].state = recovering;
         installing = x; r[x].kind = token; onward(i, x)
 #endif
@@ -374,13 +382,13 @@ inline form(i) {
 
 #define IS_STALE(i, k, v) ((v) >= COUNT(r[k].members) || SEQ(k) <= SEQ(n[i].ring) || r[k].epoch[i] != n[i].epoch)
 
-/* The commit token of ring k after so many visits is at i; `wanted` says whether it goes on. */
+/* Node i receives the commit token of ring k after `seen` visits. Sets `wanted` if the node forwards the token. */
 inline onCommitToken(i, k, seen) {
     wanted = false;
     if
     :: n[i].state == gathering && !IS_STALE(i, k, seen) ->
         if
-        :: r[k].members != n[i].proposal -> enterGather(i)    /* refused */
+        :: r[k].members != n[i].proposal -> enterGather(i)    /* reject the token, because its members differ from the proposal */
         :: else ->
             sawSequence(i, SEQ(k));
             n[i].commit = k; n[i].state = committing; n[i].frames = 0;
@@ -432,7 +440,7 @@ inline planRecovery(i, k) {
     fi
 }
 
-/* Frame s of ring k reaches the other members, or is lost on the way to some. */
+/* Delivers frame `number` of ring k to the other members. Each copy may be lost. */
 inline multicast(i, k, number) {
     for (c : 0 .. N - 1) {
         if
@@ -454,7 +462,8 @@ inline multicast(i, k, number) {
 
 #define FRAMES_ARU(f) (!HAS(f, 1) -> 0 : (!HAS(f, 2) -> 1 : (!HAS(f, 3) -> 2 : (!HAS(f, 4) -> 3 : 4))))
 
-/* One visit of the ordering token of ring k at i: serve, ask, recover, settle aru, install. */
+/* Handles one visit of ring k's ordering token at node i: retransmits, requests missing frames, resends old-ring messages,
+   decides whether to install the ring, and updates aru. */
 inline visit(i, k) {
     stable = MIN(r[k].tokenAru, n[i].previousAru);
     set = r[k].requests; r[k].requests = 0;
@@ -501,7 +510,7 @@ inline visit(i, k) {
         fi;
         wanted = n[i].quiet >= 3 && FRAMES_ARU(n[i].frames) >= n[i].installSeq && stable >= n[i].installSeq;
 #if MUTANT == 6
-        wanted = n[i].quiet >= 2;                             /* installs without waiting until everybody has everything */
+        wanted = n[i].quiet >= 2;                             /* mutant: installs before every member has every message */
 #endif
         if
         :: wanted -> installing = k
@@ -518,11 +527,12 @@ inline visit(i, k) {
     n[i].previousAru = r[k].tokenAru
 }
 
-/* In this order: rest of the old regular view, transitional view, what is owed in it, new regular view. */
+/* Installs ring k at node i. The order is: the remaining messages of the old regular view, the transitional view, the messages
+   that must be delivered in it, and the new regular view. */
 inline install(i, k) {
-    assert(HAS(r[k].members, i));                             /* I8: nobody installs a ring it is not in */
-    assert(SEQ(k) > SEQ(n[i].ring));                          /* I11: ring sequences rise at a node */
-    assert(r[k].committed == r[k].members);                   /* a view is agreed: every member accepted it before anybody installs it */
+    assert(HAS(r[k].members, i));                             /* I8: a node installs only rings of which it is a member */
+    assert(SEQ(k) > SEQ(n[i].ring));                          /* I11: ring sequence numbers increase at each node */
+    assert(r[k].committed == r[k].members);                   /* every member accepted the view before any node installs it */
     if
     :: n[i].ring == OLD ->
         end = 0;
@@ -568,23 +578,23 @@ inline install(i, k) {
     announceTo[i] = n[i].reach & alive & ~r[k].members
 }
 
-/* i has just left the first ring: does what it delivered agree with everybody who left it before? */
+/* Checks the deliveries of node i, which has just left the initial ring, against those of every node that left it earlier. */
 inline judge(i, k) {
     for (a : 0 .. N - 1) {
         if
         :: a != i && wentTo[a] == RING_ID(k) ->
-            assert(cameAlong[a] == cameAlong[i]);             /* I10: one transitional view */
-            assert(inRegular[a] == inRegular[i]);             /* I23: who moves together delivered the same, ... */
-            assert(inTransitional[a] == inTransitional[i])    /* ... each message in the same view */
+            assert(cameAlong[a] == cameAlong[i]);             /* I10: companions have the same transitional view */
+            assert(inRegular[a] == inRegular[i]);             /* I23: companions delivered the same messages in the regular view */
+            assert(inTransitional[a] == inTransitional[i])    /* I23: and the same messages in the transitional view */
         :: a != i && wentTo[a] != 0 && wentTo[a] != RING_ID(k) && HAS(cameAlong[a], i) ->
-            assert(((inRegular[a] | inTransitional[a]) & ~(inRegular[i] | inTransitional[i])) == 0)   /* I28: what i answered for in a recovery that a finished */
+            assert(((inRegular[a] | inTransitional[a]) & ~(inRegular[i] | inTransitional[i])) == 0)   /* I28: node i meets its obligation from the recovery that node a completed */
         :: else
         fi
     }
-    assert(!(sender[1] == sender[2] && HAS(inRegular[i] | inTransitional[i], 1) && !HAS(inRegular[i] | inTransitional[i], 0)));     /* I20: no hole in what one node sent */
-    assert(isSafeStable || !((IS_SAFE(1) && HAS(inRegular[i], 0)) || (IS_SAFE(2) && HAS(inRegular[i], 1))));                       /* I26: safe in the regular view: everybody has it */
+    assert(!(sender[1] == sender[2] && HAS(inRegular[i] | inTransitional[i], 1) && !HAS(inRegular[i] | inTransitional[i], 0)));     /* I20: a sender's messages are delivered without gaps */
+    assert(isSafeStable || !((IS_SAFE(1) && HAS(inRegular[i], 0)) || (IS_SAFE(2) && HAS(inRegular[i], 1))));                       /* I26: a safe message is delivered in the regular view only if every member has it */
     if
-    :: HAS(n[i].have, 0) && sender[1] == i -> assert(HAS(inRegular[i] | inTransitional[i], 0))        /* I22: its own messages */
+    :: HAS(n[i].have, 0) && sender[1] == i -> assert(HAS(inRegular[i] | inTransitional[i], 0))        /* I22: a node delivers its own messages */
     :: else
     fi
 }
@@ -593,7 +603,7 @@ inline judge(i, k) {
 
 #define IS_USED(i, k) (n[i].state != dead && (n[i].ring == k || n[i].commit == k))
 
-/* Would the Join of i, which is on its way to j, change anything there? */
+/* True if node i's Join, which is in flight to node j, would have no effect there. */
 #define CHANGES_NOTHING(i, j) (joins[i].sequenceMax <= n[j].sequenceMax && ( \
     n[j].state == gathering -> (HAS(n[j].known, i) && n[j].joinEpoch[i] == joins[i].epoch && n[j].joinProposal[i] == joins[i].proposal && n[j].joinRow[i] == joins[i].row) : ( \
     n[j].state == operational -> (HAS(MEMBERS(j), i) && joins[i].epoch <= r[n[j].ring].epoch[i]) : \
@@ -601,7 +611,8 @@ inline judge(i, k) {
 #define LEAST(value) ((value) != 0 && (value) < low -> (value) : low)
 #define LESS(value) ((value) > low -> (value) - low : 0)
 
-/* Only differences of epochs of one node count, and only the order of ring sequences: both are counted from the least that is still in use. */
+/* Reduces the state space. Only the differences between one node's epochs and the order of ring sequence numbers matter, so both
+   are renumbered from the lowest value still in use. */
 inline renumber() {
     for (a : 0 .. N - 1) {
         low = (joins[a].epoch != 0 && joins[a].epoch < n[a].epoch -> joins[a].epoch : n[a].epoch);
@@ -639,7 +650,7 @@ inline renumber() {
     fi
 }
 
-/* What nothing depends on any more is set to zero, so that equal futures are one state. */
+/* Resets variables that no longer affect behaviour, so that equivalent states become identical. */
 inline forget() {
     for (a : 0 .. N - 1) {
         for (b : 0 .. N - 1) {
@@ -679,7 +690,7 @@ inline forget() {
 #define IS_QUIET (moving == 0 && (joins[0].to | joins[1].to | joins[2].to | announceTo[0] | announceTo[1] | announceTo[2]) == 0 \
     && (!HAS(alive, 0) || GONE(0) == 0) && (!HAS(alive, 1) || GONE(1) == 0) && (!HAS(alive, 2) || GONE(2) == 0))
 
-/* Would the Join of i, sent again, change anything at j? */
+/* True if retransmitting node i's Join would have an effect at node j. */
 #define IS_JOIN_NEWS(i, j) ((i) != (j) && HAS(alive, i) && HAS(alive, j) && n[i].state == gathering && HAS(n[i].reach, j) && ( \
     n[j].state == gathering -> !(HAS(n[j].known, i) && n[j].joinEpoch[i] == n[i].epoch && n[j].joinProposal[i] == n[i].proposal && n[j].joinRow[i] == n[i].row) : ( \
     n[j].state == operational -> (HAS(MEMBERS(j), i) -> n[i].epoch > r[n[j].ring].epoch[i] : !HAS(n[j].rebuffed, i)) : \
@@ -689,7 +700,7 @@ inline forget() {
 #define ANNOUNCE_DUE(i) (IS_ANNOUNCE_NEWS(i, 0) || IS_ANNOUNCE_NEWS(i, 1) || IS_ANNOUNCE_NEWS(i, 2))
 #define FORM_DUE(i) (HAS(alive, i) && IS_AGREED(i))
 
-/* The short timers (Join, announce, the wait before an exclusion) have nothing more to do: the long ones may expire. */
+/* True if the short timers (Join, announcement, the wait before an exclusion) have no more work, so the long timers may expire. */
 #define ARE_SHORT_TIMERS_DONE (!JOIN_DUE(0) && !JOIN_DUE(1) && !JOIN_DUE(2) && !ANNOUNCE_DUE(0) && !ANNOUNCE_DUE(1) && !ANNOUNCE_DUE(2) && !FORM_DUE(0) && !FORM_DUE(1) && !FORM_DUE(2))
 
 #define IS_TOKEN_LOST(i) ((n[i].state == operational && r[n[i].ring].kind == nothing) || n[i].state == committing || n[i].state == recovering)
@@ -699,11 +710,11 @@ inline longTimer(i) {
     n[0].rebuffed = 0; n[1].rebuffed = 0; n[2].rebuffed = 0;
     if
     :: n[i].state == gathering -> onConsensusTimer(i)
-    :: else -> beginGather(i, IS_MERGE_WANTED(i) && !IS_TOKEN_LOST(i)); todo = PROPOSE_AND_TELL       /* token loss, or a merge that has looked worthwhile for a while */
+    :: else -> beginGather(i, IS_MERGE_WANTED(i) && !IS_TOKEN_LOST(i)); todo = PROPOSE_AND_TELL       /* the token timeout or the merge timer expired */
     fi
 }
 
-/* The token under way on ring k arrives at i. */
+/* Handles the arrival of ring k's token at node i. */
 inline arrive(i, k) {
     moving--;
     if
@@ -757,7 +768,7 @@ inline clearCopy() {
     copyJoin.epoch = 0; copyJoin.proposal = 0; copyJoin.row = 0; copyJoin.sequenceMax = 0
 }
 
-/* One event at one node is one step: chosen here, then carried out to the end as TotemNode does. */
+/* Runs one node. Each atomic step chooses one event and handles it to completion, as TotemNode does. */
 proctype Member(byte me) {
     do
     :: atomic {
@@ -826,7 +837,7 @@ proctype Member(byte me) {
         :: wanted -> drawMessages(me)
         :: else
         fi;
-        skip;                         /* a loop may not end in front of a d_step */
+        skip;                         /* required, because a loop must not end directly before a d_step */
         d_step {
             if
             :: wanted -> form(me)
@@ -884,7 +895,7 @@ inline loseToken(k) {
     copyJoin.epoch = joins[j].epoch; copyJoin.proposal = joins[j].proposal; copyJoin.row = joins[j].row; copyJoin.sequenceMax = joins[j].sequenceMax }
 #define COPY_TOKEN(k) :: k < RINGS && copies > 0 && r[k].kind == commitToken -> d_step { copies--; printf("a copy is made\n"); copyKind = commitToken; copyTo = r[k].at; copyRing = k; copyVisits = r[k].visits }
 
-/* What goes wrong, at any moment. */
+/* Injects crashes, losses and duplicates at any step. */
 proctype Faults() {
     do
     :: atomic {
@@ -901,7 +912,7 @@ proctype Faults() {
 #define IS_SETTLED(i) (!HAS(alive, i) || (n[i].state == operational && MEMBERS(i) == alive && (alive == BIT(i) || r[n[i].ring].kind == resting)))
 #define ALL_SETTLED (IS_SETTLED(0) && IS_SETTLED(1) && IS_SETTLED(2))
 
-/* All are in the first ring, and its token goes round. */
+/* Initially all nodes are in the same ring, and its token circulates. */
 init {
     atomic {
         r[OLD].sequence = 1; r[OLD].members = ALL; r[OLD].kind = resting;
