@@ -8,7 +8,7 @@ internal static class KeeperProblems
 {
     private const string Restart = "systemctl restart membership-keeper";
 
-    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="LookoutOrders"/>).</summary>
+    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="Resources.LookoutOrders"/>).</summary>
     public static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(32);
 
     /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
