@@ -5,21 +5,21 @@ internal sealed class LedgerStore(string path)
 {
     public long Read()
     {
-        using var file = Open();
-        return Last(file).Balance;
+        using var file = OpenExclusive();
+        return ReadLastEntry(file).Balance;
     }
 
     /// <summary>Appends an entry. Returns false if a writer with a higher fencing token has already written.</summary>
     public bool Append(long balance, ulong token)
     {
-        using var file = Open();
-        if (token < Last(file).Token) return false;
+        using var file = OpenExclusive();
+        if (token < ReadLastEntry(file).Token) return false;
         using var writer = new StreamWriter(file);
         writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{token} {balance}"));
         return true;
     }
 
-    private static (ulong Token, long Balance) Last(FileStream file)
+    private static (ulong Token, long Balance) ReadLastEntry(FileStream file)
     {
         using var reader = new StreamReader(file, leaveOpen: true);
         return reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries) is [.., var last] && last.Split(' ') is [var token, var balance]
@@ -28,7 +28,7 @@ internal sealed class LedgerStore(string path)
     }
 
     /// <summary>Opens the file exclusively, so that the token check and the write are atomic.</summary>
-    private FileStream Open()
+    private FileStream OpenExclusive()
     {
         while (true)
         {

@@ -28,8 +28,8 @@ async Task ReadCommandsAsync()
     await Task.Yield();
     while (!stop.Token.IsCancellationRequested && await Task.Run(Console.ReadLine) is { Length: > 0 } line)
     {
-        string[] words = line.Split('=', 2);
-        await SendAsync(words.Length == 2 ? new Operation(words[0], words[1], null, null) : new Operation(words[0], null, null, null));
+        string[] parts = line.Split('=', 2);
+        await SendAsync(parts.Length == 2 ? new Operation(parts[0], parts[1], null, null) : new Operation(parts[0], null, null, null));
     }
 }
 

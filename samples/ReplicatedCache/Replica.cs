@@ -12,9 +12,9 @@ internal sealed record Operation(string? Key, string? Value, SortedDictionary<st
 internal sealed class Replica
 {
     private readonly Dictionary<Member, int> _waiting = [];   // Members without the state, and the membership changes since each joined.
-    private readonly List<Operation> _held = [];              // Changes since the last membership change, buffered until the snapshot arrives.
+    private readonly List<Operation> _buffered = [];              // Changes since the last membership change, buffered until the snapshot arrives.
     private SortedDictionary<string, string> _state = [];
-    private List<Member> _elders = [];                        // Members that may have the state that this member is waiting for.
+    private List<Member> _possibleDonors = [];                        // Members that may have the state that this member is waiting for.
     private Member _self;
 
     public bool IsComplete => !_waiting.ContainsKey(_self);
@@ -25,9 +25,9 @@ internal sealed class Replica
         if (update is GroupUpdate.MembersChanged changed) return ChangeMembers(changed);
         if (update is not GroupUpdate.Message message) return null;
         var operation = JsonSerializer.Deserialize<Operation>(message.Payload.Span) ?? throw new JsonException("empty message");
-        if (operation.State is not null) TakeState(operation);
-        else if (IsComplete) Change(operation);
-        else _held.Add(operation);
+        if (operation.State is not null) ApplySnapshot(operation);
+        else if (IsComplete) ApplyChange(operation);
+        else _buffered.Add(operation);
         return null;
     }
 
@@ -37,47 +37,47 @@ internal sealed class Replica
     {
         _self = changed.Self;
         // When partitions merge, the one with the first member keeps its state. All other members need a snapshot.
-        bool beginsAnew = changed.IsOwnJoin || changed.Joined.Contains(changed.Members[0]);
-        if (beginsAnew)
+        bool needsSnapshot = changed.IsOwnJoin || changed.Joined.Contains(changed.Members[0]);
+        if (needsSnapshot)
         {
-            _elders = [.. changed.Members.Where(member => changed.IsOwnJoin != changed.Joined.Contains(member))];
+            _possibleDonors = [.. changed.Members.Where(member => changed.IsOwnJoin != changed.Joined.Contains(member))];
             _waiting.Clear();
-            foreach (var member in changed.Members.Except(_elders)) _waiting[member] = 0;
+            foreach (var member in changed.Members.Except(_possibleDonors)) _waiting[member] = 0;
         }
         else
         {
             foreach (var member in changed.Joined) _waiting[member] = 0;
         }
         foreach (var member in changed.Left) _waiting.Remove(member);
-        _elders.RemoveAll(changed.Left.Contains);
+        _possibleDonors.RemoveAll(changed.Left.Contains);
 
         // If no possible donor is left, the first waiting member continues with the state it has.
-        if (!IsComplete && _elders.Count == 0 && changed.Members[0] == _self) Complete();
-        _held.Clear();   // The snapshot will be taken at this membership change or a later one.
+        if (!IsComplete && _possibleDonors.Count == 0 && changed.Members[0] == _self) Complete();
+        _buffered.Clear();   // The snapshot will be taken at this membership change or a later one.
         foreach (var member in _waiting.Keys.ToList()) _waiting[member]++;
 
         bool isDonor = IsComplete && _waiting.Count > 0 && changed.Members.First(member => !_waiting.ContainsKey(member)) == _self;
         return isDonor ? new Operation(null, null, _state, _waiting.ToDictionary(entry => entry.Key.ToString(), entry => entry.Value)) : null;
     }
 
-    private void TakeState(Operation snapshot)
+    private void ApplySnapshot(Operation snapshot)
     {
-        var reached = _waiting.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
-        if (reached.Contains(_self))
+        var recipients = _waiting.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
+        if (recipients.Contains(_self))
         {
             _state = snapshot.State!;   // The caller checked for null.
             Complete();
         }
-        foreach (var member in reached) _waiting.Remove(member);
+        foreach (var member in recipients) _waiting.Remove(member);
     }
 
     private void Complete()
     {
-        foreach (var operation in _held) Change(operation);
+        foreach (var operation in _buffered) ApplyChange(operation);
         _waiting.Remove(_self);
     }
 
-    private void Change(Operation operation)
+    private void ApplyChange(Operation operation)
     {
         if (operation.Key is not { } key) return;
         if (operation.Value is { } value) _state[key] = value;

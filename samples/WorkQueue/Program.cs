@@ -36,7 +36,7 @@ async Task HandleAsync(GroupUpdate update)
             break;
         case GroupUpdate.MembersChanged changed:
             // A departed member's open tasks are reassigned among the members that were present when each task was announced.
-            foreach (var orphan in open.Where(known => known.Remove(changed.Left)).ToList()) await WorkIfMineAsync(orphan);
+            foreach (var orphan in open.Where(known => known.RemoveMembers(changed.Left)).ToList()) await WorkIfMineAsync(orphan);
             break;
     }
 }
@@ -60,18 +60,18 @@ internal sealed class WorkItem(string name, List<Member> members)
 {
     public string Name => name;
 
-    public Member Owner { get; private set; } = OwnerOf(name, members);
+    public Member Owner { get; private set; } = ChooseOwner(name, members);
 
     /// <summary>Removes departed members. Returns true if the owner was among them and the task was reassigned.</summary>
-    public bool Remove(IReadOnlyList<Member> left)
+    public bool RemoveMembers(IReadOnlyList<Member> left)
     {
         members.RemoveAll(left.Contains);
         if (!left.Contains(Owner) || members.Count == 0) return false;
-        Owner = OwnerOf(name, members);
+        Owner = ChooseOwner(name, members);
         return true;
     }
 
     // SHA-256 gives the same result in every process, unlike string.GetHashCode.
-    private static Member OwnerOf(string name, List<Member> members) =>
+    private static Member ChooseOwner(string name, List<Member> members) =>
         members[(int)(BitConverter.ToUInt32(SHA256.HashData(Encoding.UTF8.GetBytes(name))) % (uint)members.Count)];
 }

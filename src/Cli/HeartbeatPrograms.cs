@@ -10,27 +10,27 @@ internal static class HeartbeatPrograms
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Runs the command selected by the name under which the process was started.</summary>
-    /// <param name="startedAs">The program name (<c>argv[0]</c>), with or without a path.</param>
+    /// <param name="programName">The program name (<c>argv[0]</c>), with or without a path.</param>
     /// <param name="arguments">The remaining command-line arguments.</param>
     /// <param name="host">The streams, environment and clock that the command uses.</param>
     /// <param name="cancellationToken">Cancels the command.</param>
-    public static Task<int> RunAsync(string startedAs, IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken)
+    public static Task<int> RunAsync(string programName, IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken)
     {
-        var name = Path.GetFileName(startedAs);
+        var name = Path.GetFileName(programName);
         return name switch
         {
-            "hb_standby" => Mbr.ReportAsync(host, json: false, () => StandbyCommands.StandbyAsync(Context(), arguments, cancellationToken)),
-            "hb_takeover" => Mbr.ReportAsync(host, json: false, () => StandbyCommands.TakeOverAsync(Context(), arguments, cancellationToken)),
-            "cl_status" => Mbr.ReportAsync(host, json: false, () => ClStatusCommand.RunAsync(Context(), arguments, cancellationToken)),
+            "hb_standby" => Mbr.RunAndReportErrorsAsync(host, json: false, () => StandbyCommands.StandbyAsync(CreateContext(), arguments, cancellationToken)),
+            "hb_takeover" => Mbr.RunAndReportErrorsAsync(host, json: false, () => StandbyCommands.TakeOverAsync(CreateContext(), arguments, cancellationToken)),
+            "cl_status" => Mbr.RunAndReportErrorsAsync(host, json: false, () => ClStatusCommand.RunAsync(CreateContext(), arguments, cancellationToken)),
             _ => Mbr.RunAsync(arguments, host, cancellationToken),
         };
 
-        CommandContext Context() => new(host, Variable("MBR_SOCKET") ?? CommonOptions.DefaultSocket, Timeout, Json: false)
+        CommandContext CreateContext() => new(host, ReadVariable("MBR_SOCKET") ?? CommonOptions.DefaultSocket, Timeout, Json: false)
         {
-            Program = name,
-            Tls = new NamedTlsFiles(Variable(TlsFiles.AuthoritiesVariable), Variable(TlsFiles.CertificateVariable), Variable(TlsFiles.KeyVariable)),
+            ClientName = name,
+            Tls = new OptionalTlsFiles(ReadVariable(TlsFiles.AuthoritiesVariable), ReadVariable(TlsFiles.CertificateVariable), ReadVariable(TlsFiles.KeyVariable)),
         };
 
-        string? Variable(string variable) => host.Environment(variable) is { Length: > 0 } value ? value : null;
+        string? ReadVariable(string variable) => host.Environment(variable) is { Length: > 0 } value ? value : null;
     }
 }

@@ -28,14 +28,14 @@ internal static class Mbr
 
     /// <summary>Runs one command line and returns its exit code. Never throws.</summary>
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken) =>
-        ReportAsync(host, arguments.Contains("--json"), () => ParseAndInvokeAsync(arguments, host, cancellationToken));
+        RunAndReportErrorsAsync(host, arguments.Contains("--json"), () => ParseAndInvokeAsync(arguments, host, cancellationToken));
 
     /// <summary>Runs a command. If it fails, prints the error and returns the matching exit code.</summary>
-    public static async Task<int> ReportAsync(CliHost host, bool json, Func<Task<int>> command)
+    public static async Task<int> RunAndReportErrorsAsync(CliHost host, bool json, Func<Task<int>> command)
     {
         try
         {
-            return await TranslateAsync(command);
+            return await TranslateExceptionsAsync(command);
         }
         catch (CliException error)
         {
@@ -52,10 +52,10 @@ internal static class Mbr
         var root = new RootCommand("Manage a high-availability cluster: membership, quorum, distributed locks, failover and fencing.");
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
-        root.Subcommands.Add(Noun("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.List(host), ProblemCommands.Hide(host), ProblemCommands.Show(host)));
-        root.Subcommands.Add(Noun("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.Add(host), NodeChangeCommands.Remove(host), NodeStopCommand.Create(host),
+        root.Subcommands.Add(CreateGroup("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.List(host), ProblemCommands.Hide(host), ProblemCommands.Show(host)));
+        root.Subcommands.Add(CreateGroup("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.Add(host), NodeChangeCommands.Remove(host), NodeStopCommand.Create(host),
             NodeResourceCommands.Standby(host), NodeResourceCommands.Online(host), NodeResourceCommands.ConfirmDown(host)));
-        root.Subcommands.Add(Noun("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.List(host), ResourceCommands.Show(host), ResourceCommands.Move(host),
+        root.Subcommands.Add(CreateGroup("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.List(host), ResourceCommands.Show(host), ResourceCommands.Move(host),
             ResourceCommands.Start(host), ResourceCommands.Stop(host), ResourceCommands.Hold(host), ResourceCommands.Release(host), ResourceCommands.Clear(host)));
         root.Subcommands.Add(WhyCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
@@ -63,26 +63,26 @@ internal static class Mbr
         root.Subcommands.Add(DecisionCommands.CreateRecord(host));
         root.Subcommands.Add(DecisionCommands.CreateReplay(host));
         root.Subcommands.Add(PageCommand.Create(host));
-        root.Subcommands.Add(Noun("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
+        root.Subcommands.Add(CreateGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
             FenceCommands.List(host), FenceCommands.Test(host), FenceCommands.Off(host), FenceCommands.On(host), FenceCommands.History(host)));
-        root.Subcommands.Add(Noun(
+        root.Subcommands.Add(CreateGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
-            LockRunCommand.Create(host), LockViewCommands.List(host), LockViewCommands.Show(host), LockViewCommands.Waits(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
-        root.Subcommands.Add(Noun("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
-        root.Subcommands.Add(Noun("quorum", "Show the quorum state and change votes.", QuorumCommands.Status(host), QuorumCommands.Watch(host),
+            LockRunCommand.Create(host), LockViewCommands.CreateListCommand(host), LockViewCommands.CreateShowCommand(host), LockViewCommands.CreateWaitsCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateGroup("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
+        root.Subcommands.Add(CreateGroup("quorum", "Show the quorum state and change votes.", QuorumCommands.Status(host), QuorumCommands.Watch(host),
             QuorumCommands.SetExpected(host), QuorumCommands.SetVotes(host), QuorumCommands.CancelWaitForAll(host)));
-        root.Subcommands.Add(Noun("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.List(host), GroupCommands.Members(host), GroupCommands.Watch(host), GroupCommands.Send(host)));
-        root.Subcommands.Add(Noun("view", "Show the history of membership views.", ViewListCommand.Create(host)));
+        root.Subcommands.Add(CreateGroup("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.CreateListCommand(host), GroupCommands.CreateMembersCommand(host), GroupCommands.CreateWatchCommand(host), GroupCommands.CreateSendCommand(host)));
+        root.Subcommands.Add(CreateGroup("view", "Show the history of membership views.", ViewListCommand.Create(host)));
         root.Subcommands.Add(WatchCommand.Create(host));
-        root.Subcommands.Add(Noun("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.Tail(host), RingCommands.Send(host)));
-        root.Subcommands.Add(Noun("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.Ring(host), BenchCommand.Cpg(host)));
-        root.Subcommands.Add(Noun("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
-        root.Subcommands.Add(Noun("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.Check(host), ConfigCommands.Show(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
+        root.Subcommands.Add(CreateGroup("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.CreateTailCommand(host), RingCommands.CreateSendCommand(host)));
+        root.Subcommands.Add(CreateGroup("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host), BenchCommand.CreateCpgCommand(host)));
+        root.Subcommands.Add(CreateGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
+        root.Subcommands.Add(CreateGroup("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.Check(host), ConfigCommands.Show(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
-        root.Subcommands.Add(Noun("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.Problems(host), CheckCommands.Quorum(host), CheckCommands.Links(host), CheckCommands.Resources(host)));
+        root.Subcommands.Add(CreateGroup("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.Problems(host), CheckCommands.Quorum(host), CheckCommands.Links(host), CheckCommands.Resources(host)));
         root.Subcommands.Add(DoctorCommand.Create(host));
-        root.Subcommands.Add(Noun("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.WhoAmI(host), AuthCommands.CanI(host)));
-        root.Subcommands.Add(Noun("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.Init(host), CaCommands.Issue(host), CaCommands.List(host)));
+        root.Subcommands.Add(CreateGroup("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.WhoAmI(host), AuthCommands.CanI(host)));
+        root.Subcommands.Add(CreateGroup("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.Init(host), CaCommands.Issue(host), CaCommands.List(host)));
         root.Subcommands.Add(DemoCommand.Create(host));
         root.Subcommands.Add(DemoService.Create(host));
         root.Subcommands.Add(ExplainCommand.Create(host));
@@ -93,23 +93,23 @@ internal static class Mbr
     }
 
     /// <summary>Creates a command that has no action and only groups subcommands.</summary>
-    public static Command Noun(string name, string description, params ReadOnlySpan<Command> verbs)
+    public static Command CreateGroup(string name, string description, params ReadOnlySpan<Command> subcommands)
     {
-        var noun = new Command(name, description);
-        foreach (var verb in verbs)
-            noun.Subcommands.Add(verb);
-        return noun;
+        var commandGroup = new Command(name, description);
+        foreach (var subcommand in subcommands)
+            commandGroup.Subcommands.Add(subcommand);
+        return commandGroup;
     }
 
     private static async Task<int> ParseAndInvokeAsync(
         IReadOnlyList<string> arguments, CliHost host, CancellationToken cancellationToken)
     {
         // Accept "mbr help quorum" as an alias for "mbr quorum --help", as most tools do.
-        var words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
-        var parse = Build(host).Parse(words, new ParserConfiguration { ResponseFileTokenReplacer = null });
-        if (parse.Action is not HelpAction && CommandLineProblem.Of(parse) is { } problem)
-            throw new CliException(ErrorCatalogue.CommandLine,
-                ("problem", problem), ("help", $"{CommandLineProblem.PathOf(parse.CommandResult)} --help"));
+        var effectiveArguments = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
+        var parse = Build(host).Parse(effectiveArguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (parse.Action is not HelpAction && UsageErrors.Describe(parse) is { } problem)
+            throw new CliException(ErrorCatalogue.InvalidCommandLine,
+                ("problem", problem), ("help", $"{UsageErrors.GetCommandPath(parse.CommandResult)} --help"));
 
         var invocation = new InvocationConfiguration
         {
@@ -122,7 +122,7 @@ internal static class Mbr
     }
 
     // Runs the command and converts exceptions into entries of the error catalogue.
-    private static async Task<int> TranslateAsync(Func<Task<int>> command)
+    private static async Task<int> TranslateExceptionsAsync(Func<Task<int>> command)
     {
         try
         {
@@ -136,13 +136,13 @@ internal static class Mbr
         {
             return ExitCode.InputOutput;
         }
-        catch (IOException broken)
+        catch (IOException ioError)
         {
-            throw new CliException(ErrorCatalogue.OutputFailed, broken, ("detail", broken.Message));
+            throw new CliException(ErrorCatalogue.OutputFailed, ioError, ("detail", ioError.Message));
         }
-        catch (Exception defect) when (defect is not CliException)
+        catch (Exception unexpected) when (unexpected is not CliException)
         {
-            throw new CliException(ErrorCatalogue.Defect, defect, ("kind", defect.GetType().Name), ("detail", defect.Message));
+            throw new CliException(ErrorCatalogue.InternalError, unexpected, ("kind", unexpected.GetType().Name), ("detail", unexpected.Message));
         }
     }
 }

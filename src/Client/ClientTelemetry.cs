@@ -45,29 +45,29 @@ public static class ClientTelemetry
 
     internal static long Now => DeliveryDuration.Enabled ? Stopwatch.GetTimestamp() : 0;
 
-    internal static void Opened() => Connections.Add(1);
+    internal static void RecordSessionOpened() => Connections.Add(1);
 
-    internal static void Lost(MembershipReason reason)
+    internal static void RecordSessionLost(MembershipReason reason)
     {
         Connections.Add(-1);
-        Interruptions.Add(1, new KeyValuePair<string, object?>("reason", Word(reason)));
+        Interruptions.Add(1, new KeyValuePair<string, object?>("reason", FormatReasonLabel(reason)));
     }
 
-    internal static void Queued(long bytes) => Queue.Add(bytes);
+    internal static void RecordQueuedBytes(long bytes) => Queue.Add(bytes);
 
-    internal static void Delivered(DeliveryLevel level, int messages) => DeliveredMessages.Add(messages, Delivery(level));
+    internal static void RecordDelivered(DeliveryLevel level, int messages) => DeliveredMessages.Add(messages, GetDeliveryTag(level));
 
-    internal static void Sent(DeliveryLevel level, long since)
+    internal static void RecordSent(DeliveryLevel level, long since)
     {
-        SentMessages.Add(1, Delivery(level));
-        if (since != 0) DeliveryDuration.Record(Stopwatch.GetElapsedTime(since).TotalSeconds, Delivery(level));
+        SentMessages.Add(1, GetDeliveryTag(level));
+        if (since != 0) DeliveryDuration.Record(Stopwatch.GetElapsedTime(since).TotalSeconds, GetDeliveryTag(level));
     }
 
-    internal static void Failed(GroupSendException failure) =>
-        FailedMessages.Add(1, new("reason", Word(failure.Reason)), new("indeterminate", failure.IsIndeterminate));
+    internal static void RecordSendFailure(GroupSendException failure) =>
+        FailedMessages.Add(1, new("reason", FormatReasonLabel(failure.Reason)), new("indeterminate", failure.IsIndeterminate));
 
     /// <summary>Counts an exception from background work or an application callback, and records it as a span.</summary>
-    internal static void BackgroundFailed(Exception failure)
+    internal static void RecordBackgroundFailure(Exception failure)
     {
         BackgroundFailures.Add(1, new KeyValuePair<string, object?>("error.type", failure.GetBaseException().GetType().FullName));
         using var activity = Activities.StartActivity("membership background failure");
@@ -87,7 +87,7 @@ public static class ClientTelemetry
         }
         catch (Exception failure)
         {
-            outcome = failure is MembershipException known ? Word(known.Reason) : failure is OperationCanceledException ? "cancelled" : "internal";
+            outcome = failure is MembershipException known ? FormatReasonLabel(known.Reason) : failure is OperationCanceledException ? "cancelled" : "internal";
             activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
             throw;
         }
@@ -98,9 +98,9 @@ public static class ClientTelemetry
         }
     }
 
-    private static KeyValuePair<string, object?> Delivery(DeliveryLevel level) => level is DeliveryLevel.Safe ? Safe : Agreed;
+    private static KeyValuePair<string, object?> GetDeliveryTag(DeliveryLevel level) => level is DeliveryLevel.Safe ? Safe : Agreed;
 
-    private static string Word(MembershipReason reason) => reason switch
+    private static string FormatReasonLabel(MembershipReason reason) => reason switch
     {
         MembershipReason.TimedOut => "timed_out",
         MembershipReason.NotFound => "not_found",

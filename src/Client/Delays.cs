@@ -16,14 +16,14 @@ internal static class Delays
     }
 
     /// <summary>Converts a timeout for use with a timer. A value above <see cref="Longest"/>, such as <see cref="TimeSpan.MaxValue"/>, becomes infinite.</summary>
-    public static TimeSpan AsLimit(TimeSpan limit) => limit > Longest ? Timeout.InfiniteTimeSpan : limit;
+    public static TimeSpan ToTimeout(TimeSpan limit) => limit > Longest ? Timeout.InfiniteTimeSpan : limit;
 
     /// <summary>Clamps a delay to at most <see cref="Longest"/> for use with a timer.</summary>
-    public static TimeSpan AsPause(TimeSpan pause) => pause > Longest || pause == Timeout.InfiniteTimeSpan ? Longest : pause;
+    public static TimeSpan ClampDelay(TimeSpan pause) => pause > Longest || pause == Timeout.InfiniteTimeSpan ? Longest : pause;
 
     /// <summary>Adds two timeouts. The result is infinite if either of them is.</summary>
     public static TimeSpan Sum(TimeSpan first, TimeSpan second) =>
-        AsLimit(first) == Timeout.InfiniteTimeSpan || AsLimit(second) == Timeout.InfiniteTimeSpan
+        ToTimeout(first) == Timeout.InfiniteTimeSpan || ToTimeout(second) == Timeout.InfiniteTimeSpan
             ? Timeout.InfiniteTimeSpan
             : first + second;
 }

@@ -19,24 +19,24 @@ internal abstract record Endpoint
 
     /// <exception cref="ArgumentException">The text is not a valid endpoint.</exception>
     public static Endpoint Parse(string text) =>
-        TryParse(text, out var endpoint, out string? mistake) ? endpoint : throw new ArgumentException(mistake, nameof(text));
+        TryParse(text, out var endpoint, out string? error) ? endpoint : throw new ArgumentException(error, nameof(text));
 
-    public static bool TryParse(string? text, [NotNullWhen(true)] out Endpoint? endpoint, [NotNullWhen(false)] out string? mistake)
+    public static bool TryParse(string? text, [NotNullWhen(true)] out Endpoint? endpoint, [NotNullWhen(false)] out string? error)
     {
         endpoint = null;
-        mistake = null;
+        error = null;
         text ??= "";
-        if (Several.TryParse(text) is { } several) endpoint = several;
+        if (Multiple.TryParse(text) is { } several) endpoint = several;
         else if (text.StartsWith('/') || text.StartsWith("./", StringComparison.Ordinal)) endpoint = new UnixSocket(text);
         else if (text.StartsWith("unix:///", StringComparison.Ordinal)) endpoint = new UnixSocket(text["unix://".Length..]);
-        else if (TryReadUri(text, out var address) && address.Scheme == Uri.UriSchemeHttp) endpoint = new Tcp(address);
+        else if (TryParseUri(text, out var address) && address.Scheme == Uri.UriSchemeHttp) endpoint = new Tcp(address);
         else if (address?.Scheme == Uri.UriSchemeHttps) endpoint = new Tls(address);
-        else mistake = $"'{text}' is not a valid endpoint. Use unix:///path/to/api.sock or https://host:port.";
+        else error = $"'{text}' is not a valid endpoint. Use unix:///path/to/api.sock or https://host:port.";
         return endpoint is not null;
     }
 
     /// <summary>Parses a URI, rejecting IPv4 hosts that .NET would reinterpret, such as 010.0.0.1 (read as 8.0.0.1).</summary>
-    public static bool TryReadUri(string text, [NotNullWhen(true)] out Uri? address)
+    public static bool TryParseUri(string text, [NotNullWhen(true)] out Uri? address)
     {
         if (Uri.TryCreate(text, UriKind.Absolute, out address) && address.HostNameType == UriHostNameType.IPv4 && !text.Contains(address.Host, StringComparison.Ordinal)) address = null;
         return address is not null;
@@ -45,7 +45,7 @@ internal abstract record Endpoint
     public abstract GrpcChannel Open(MembershipClientOptions options);
 
     /// <summary>Whether the endpoint requires TLS certificates.</summary>
-    public virtual bool IsSecured => false;
+    public virtual bool RequiresTls => false;
 
     private protected abstract Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
 
@@ -63,14 +63,14 @@ internal abstract record Endpoint
     public sealed record Tls(Uri Address) : Endpoint
     {
         public override GrpcChannel Open(MembershipClientOptions options) =>
-            TlsChannel.Open(Address, Files(options), MaxReceiveBytes);
+            TlsChannel.Open(Address, GetTlsFiles(options), MaxReceiveBytes);
 
-        public override bool IsSecured => true;
+        public override bool RequiresTls => true;
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
-            await TlsChannel.ConnectAsync(Address, Files(options), cancellationToken).ConfigureAwait(false);
+            await TlsChannel.ConnectAsync(Address, GetTlsFiles(options), cancellationToken).ConfigureAwait(false);
 
-        private TlsFiles Files(MembershipClientOptions options) =>
+        private TlsFiles GetTlsFiles(MembershipClientOptions options) =>
             options.Tls ?? throw new ArgumentException($"The endpoint {Address} needs certificates: set {nameof(MembershipClientOptions.Tls)}.");
     }
 
@@ -97,22 +97,22 @@ internal abstract record Endpoint
     }
 
     /// <summary>Several daemons of one cluster. Connects to the first that responds, starting with the one that responded last.</summary>
-    public sealed record Several(IReadOnlyList<Endpoint> All) : Endpoint
+    public sealed record Multiple(IReadOnlyList<Endpoint> All) : Endpoint
     {
         /// <summary>The placeholder host sent in requests. It is never resolved.</summary>
         private const string HostName = "http://localhost";
 
-        private int _last;
+        private int _currentIndex;
 
         /// <summary>Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.</summary>
-        public static Several? TryParse(string text)
+        public static Multiple? TryParse(string text)
         {
             if (!text.Contains(',')) return null;
             var all = text.Split(',', StringSplitOptions.TrimEntries).Select(static part => Endpoint.TryParse(part, out var endpoint, out _) ? endpoint : null).ToList();
-            return all.TrueForAll(static endpoint => endpoint is not null) ? new Several([.. all.OfType<Endpoint>()]) : null;
+            return all.TrueForAll(static endpoint => endpoint is not null) ? new Multiple([.. all.OfType<Endpoint>()]) : null;
         }
 
-        public override bool IsSecured => All.Any(static endpoint => endpoint.IsSecured);
+        public override bool RequiresTls => All.Any(static endpoint => endpoint.RequiresTls);
 
         public override GrpcChannel Open(MembershipClientOptions options) => ClientChannel.Open(HostName, token => ConnectAsync(options, token), MaxReceiveBytes);
 
@@ -122,11 +122,11 @@ internal abstract record Endpoint
             {
                 try
                 {
-                    return await All[_last].ConnectAsync(options, cancellationToken).ConfigureAwait(false);
+                    return await All[_currentIndex].ConnectAsync(options, cancellationToken).ConfigureAwait(false);
                 }
                 catch (Exception) when (failed < All.Count - 1 && !cancellationToken.IsCancellationRequested)
                 {
-                    _last = (_last + 1) % All.Count;   // Only the last endpoint's error is thrown.
+                    _currentIndex = (_currentIndex + 1) % All.Count;   // Only the last endpoint's error is thrown.
                 }
             }
         }

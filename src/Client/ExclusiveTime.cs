@@ -12,21 +12,21 @@ namespace Membership.Client;
 public sealed class ExclusiveTime
 {
     /// <summary>The divisor for the clock drift margin: the clock rates of two hosts differ by at most 1/5.</summary>
-    private const int ClockMargin = 5;
+    private const int ClockDriftDivisor = 5;
 
     private readonly TimeProvider _time;
-    private readonly long _asked;
-    private readonly long _answered;
+    private readonly long _requestedAt;
+    private readonly long _respondedAt;
     private readonly TimeSpan _left;
     private readonly TimeSpan _begins;
 
-    private ExclusiveTime(Quorum quorum, TimeProvider time, long asked, long answered, bool isLocal)
+    private ExclusiveTime(Quorum quorum, TimeProvider time, long requestedAt, long respondedAt, bool isLocal)
     {
-        (Quorum, _time, _asked, _answered) = (quorum, time, asked, answered);
+        (Quorum, _time, _requestedAt, _respondedAt) = (quorum, time, requestedAt, respondedAt);
         (_left, _begins) = (TimeSpan.FromMilliseconds(quorum.QuorateForMs), TimeSpan.FromMilliseconds(quorum.ExclusiveInMs));
         if (isLocal) return;
-        _left -= _left / ClockMargin;
-        _begins += _begins / ClockMargin;
+        _left -= _left / ClockDriftDivisor;
+        _begins += _begins / ClockDriftDivisor;
     }
 
     /// <summary>The quorum state from which this lease was computed. Its <c>QuorateUntilNs</c> and <c>ExclusiveFromNs</c> are nanoseconds of CLOCK_MONOTONIC on the daemon's host; 0 means never.</summary>
@@ -36,12 +36,12 @@ public sealed class ExclusiveTime
     public bool IsNow => BeginsIn == TimeSpan.Zero && Left > TimeSpan.Zero;
 
     /// <summary>The remaining lease time, counted from when the request was sent. Zero if the lease has expired, there is no quorum, or this partition is never exclusive.</summary>
-    public TimeSpan Left => NotNegative(_left - _time.GetElapsedTime(_asked));
+    public TimeSpan Left => ClampToZero(_left - _time.GetElapsedTime(_requestedAt));
 
     /// <summary>The time until the lease starts, counted from when the response arrived. Zero if it has started. Meaningless if <see cref="Left"/> is zero.</summary>
-    public TimeSpan BeginsIn => NotNegative(_begins - _time.GetElapsedTime(_answered));
+    public TimeSpan BeginsIn => ClampToZero(_begins - _time.GetElapsedTime(_respondedAt));
 
-    internal static ExclusiveTime Of(Quorum quorum, TimeProvider time, long asked, bool isLocal) => new(quorum, time, asked, time.GetTimestamp(), isLocal);
+    internal static ExclusiveTime FromQuorum(Quorum quorum, TimeProvider time, long requestedAt, bool isLocal) => new(quorum, time, requestedAt, time.GetTimestamp(), isLocal);
 
-    private static TimeSpan NotNegative(TimeSpan time) => time > TimeSpan.Zero ? time : TimeSpan.Zero;
+    private static TimeSpan ClampToZero(TimeSpan time) => time > TimeSpan.Zero ? time : TimeSpan.Zero;
 }

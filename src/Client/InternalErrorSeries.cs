@@ -22,7 +22,7 @@ internal sealed class InternalErrorSeries(MembershipClientOptions options)
     /// <param name="now">Monotonic time since an arbitrary origin.</param>
     public void Add(TimeSpan now)
     {
-        bool isNewSeries = now - _last > QuietPeriod + Delays.AsPause(options.ReconnectDelayMax);
+        bool isNewSeries = now - _last > QuietPeriod + Delays.ClampDelay(options.ReconnectDelayMax);
         (Count, _last) = (isNewSeries ? 1 : Math.Min(Count + 1, AttemptsMax), now);
     }
 }

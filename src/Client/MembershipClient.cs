@@ -31,23 +31,23 @@ public sealed class MembershipClient : IAsyncDisposable
     private readonly Func<Random> _random;
 
     private MembershipClient(MembershipClientOptions options, Func<Random> random, Endpoint endpoint, GrpcChannel channel)
-        : this(options, random, channel.CreateCallInvoker(), endpoint is Endpoint.Several several ? new LockDaemons(several.All, options) : null, LaneAddress.Of(endpoint, options)) => _channel = channel;
+        : this(options, random, channel.CreateCallInvoker(), endpoint is Endpoint.Multiple several ? new LockDaemons(several.All, options) : null, FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
 
-    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls, LockDaemons? lockDaemons = null, LaneAddress? lanes = null)
+    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls, LockDaemons? lockDaemons = null, FastPathAddress? fastPath = null)
     {
         _options = options;
         _random = random;
         _service = new MembershipService.MembershipServiceClient(calls);
         _quorum = new QuorumService.QuorumServiceClient(calls);
         _groupService = new GroupService.GroupServiceClient(calls);
-        _groups = new GroupStream(calls, lanes, options, random);
+        _groups = new GroupStream(calls, fastPath, options, random);
         Resources = new ResourceClient(new ResourceService.ResourceServiceClient(calls), this);
         Fencing = new FencingClient(new FencingService.FencingServiceClient(calls), this);
         History = new HistoryClient(new HistoryService.HistoryServiceClient(calls), this);
         WhatIf = new WhatIfClient(new WhatIfService.WhatIfServiceClient(calls), this);
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
-        Locks = new LockClient(locks, lockDaemons ?? new LockDaemons(locks, lanes), this, options, random);
+        Locks = new LockClient(locks, lockDaemons ?? new LockDaemons(locks, fastPath), this, options, random);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         Admin = new AdminService.AdminServiceClient(calls);
     }
@@ -97,11 +97,11 @@ public sealed class MembershipClient : IAsyncDisposable
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RevisionCursor(afterRevision);
-        using var reader = Resume("Watching views", cancel => _service.WatchViews(new WatchViewsRequest { AfterRevision = cursor.Revision, Boot = cursor.Boot }, cancellationToken: cancel));
+        using var reader = CreateResumingReader("Watching views", cancel => _service.WatchViews(new WatchViewsRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
         while (true)
         {
             var response = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-            if (cursor.IsNew(response.Boot, response.View?.Revision ?? 0) && response.View is { } view) yield return view;
+            if (cursor.TryAdvance(response.Boot, response.View?.Revision ?? 0) && response.View is { } view) yield return view;
         }
     }
 
@@ -115,9 +115,9 @@ public sealed class MembershipClient : IAsyncDisposable
     /// <summary>Gets the quorum lease, during which only this node's partition may act. Check it before a step that must not run in two partitions. Does not wait for the lease to start.</summary>
     public async Task<ExclusiveTime> GetExclusiveTimeAsync(CancellationToken cancellationToken = default)
     {
-        var asked = _options.TimeProvider.GetTimestamp();
+        var requestedAt = _options.TimeProvider.GetTimestamp();
         var quorum = await GetQuorumAsync(cancellationToken).ConfigureAwait(false);
-        return ExclusiveTime.Of(quorum, _options.TimeProvider, asked, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
+        return ExclusiveTime.FromQuorum(quorum, _options.TimeProvider, requestedAt, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
     }
 
     /// <summary>Streams the current quorum state and every later one, without gaps or duplicates. Reconnects automatically.</summary>
@@ -132,11 +132,11 @@ public sealed class MembershipClient : IAsyncDisposable
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RevisionCursor(afterRevision);
-        using var reader = Resume("Watching quorum", cancel => _quorum.WatchQuorum(new WatchQuorumRequest { AfterRevision = cursor.Revision, Boot = cursor.Boot }, cancellationToken: cancel));
+        using var reader = CreateResumingReader("Watching quorum", cancel => _quorum.WatchQuorum(new WatchQuorumRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
         while (true)
         {
             var response = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-            if (cursor.IsNew(response.Boot, response.Quorum?.Revision ?? 0) && response.Quorum is { } quorum) yield return quorum;
+            if (cursor.TryAdvance(response.Boot, response.Quorum?.Revision ?? 0) && response.Quorum is { } quorum) yield return quorum;
         }
     }
 
@@ -185,12 +185,12 @@ public sealed class MembershipClient : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         var cursor = new GroupCursor(group, options ?? new GroupWatchOptions());
-        using var reader = Resume($"Watching group {group}", cancel => _groupService.WatchGroup(cursor.NextRequest(), cancellationToken: cancel));
+        using var reader = CreateResumingReader($"Watching group {group}", cancel => _groupService.WatchGroup(cursor.NextRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
             foreach (var update in cursor.Accept(response)) yield return update;
-            cursor.ThrowIfCut();
+            cursor.ThrowIfDisconnected();
         }
     }
 
@@ -203,13 +203,13 @@ public sealed class MembershipClient : IAsyncDisposable
         SubscribeOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RingCursor(options ?? new SubscribeOptions());
-        using var reader = Resume("Subscribing to the ring", cancel => _service.Subscribe(cursor.NextRequest(), cancellationToken: cancel));
+        using var reader = CreateResumingReader("Subscribing to the ring", cancel => _service.Subscribe(cursor.NextRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
             var events = cursor.Accept(response);
             if (events.Count > 0) yield return events;
-            cursor.ThrowIfCut();
+            cursor.ThrowIfDisconnected();
         }
     }
 
@@ -271,7 +271,7 @@ public sealed class MembershipClient : IAsyncDisposable
     internal MembershipService.MembershipServiceClient RingCalls => _service;
 
     /// <summary>The number of outstanding group messages, whether already written or still queued.</summary>
-    internal int GroupsOnTheirWay => _groups.OnTheirWay;
+    internal int OutstandingGroupMessages => _groups.OutstandingCount;
 
     /// <summary>The size in bytes of the group events that were received but not yet read.</summary>
     internal long GroupBytesUnread => _groups.BytesUnread;
@@ -280,15 +280,15 @@ public sealed class MembershipClient : IAsyncDisposable
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Check() is [_, ..] mistakes) throw new ArgumentException(string.Join(' ', mistakes), nameof(options));
+        if (options.Check() is [_, ..] errors) throw new ArgumentException(string.Join(' ', errors), nameof(options));
         // Copy the options so that later changes by the caller have no effect.
-        var (own, endpoint) = (options.ForTimers(), Endpoint.Parse(options.Endpoint));
+        var (own, endpoint) = (options.WithClampedDurations(), Endpoint.Parse(options.Endpoint));
         return new MembershipClient(own, random, endpoint, endpoint.Open(own));
     }
 
     /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) =>
-        new(options.ForTimers(), random, calls);
+        new(options.WithClampedDurations(), random, calls);
 
     internal Task<TResponse> CallAsync<TResponse>(
         string operation, Func<CallOptions, AsyncUnaryCall<TResponse>> start, CancellationToken cancellationToken)
@@ -316,13 +316,13 @@ public sealed class MembershipClient : IAsyncDisposable
     internal async IAsyncEnumerable<TResponse> StreamAsync<TResponse>(
         string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var reader = Resume(operation, open);
+        using var reader = CreateResumingReader(operation, open);
         while (true) yield return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
     }
 
     internal async Task ServeAsync(ResourceService.ResourceServiceClient service, string name, Func<FailoverHold, CancellationToken, Task> run, CancellationToken cancellationToken)
     {
-        using var serving = new ResourceServing(service, _options, new Reconnect(_options, _random()), name, run);
+        using var serving = new ConsumerSession(service, _options, new ReconnectPolicy(_options, _random()), name, run);
         await serving.RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -333,12 +333,12 @@ public sealed class MembershipClient : IAsyncDisposable
         {
             return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (MembershipException refused) when (refused.Word is ServerWords.PositionGone or ServerWords.PositionAhead or ServerWords.WatchCut)
+        catch (MembershipException refused) when (refused.Word is DaemonErrorCodes.PositionGone or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchCut)
         {
             throw SubscriptionCutException.From(refused, position());
         }
     }
 
-    private ResumingReader<TResponse> Resume<TResponse>(string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
-        new(operation, _options, new Reconnect(_options, _random()), open);
+    private ResumingReader<TResponse> CreateResumingReader<TResponse>(string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
+        new(operation, _options, new ReconnectPolicy(_options, _random()), open);
 }

@@ -87,39 +87,39 @@ public sealed record MembershipClientOptions
     /// <summary>Validates the options. Returns one sentence for each error, or an empty list if they are valid.</summary>
     public IReadOnlyList<string> Check()
     {
-        var mistakes = new List<string>();
-        if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? mistake)) mistakes.Add($"{nameof(Endpoint)}: {mistake}");
-        if (endpoint is { IsSecured: true } && Tls is null) mistakes.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
-        CheckPositive(mistakes, nameof(CallTimeout), CallTimeout);
-        CheckPositive(mistakes, nameof(SendTimeout), SendTimeout);
-        CheckPositive(mistakes, nameof(ReconnectDelayMin), ReconnectDelayMin);
-        if (ReconnectDelayMax < ReconnectDelayMin) mistakes.Add($"{nameof(ReconnectDelayMax)} is {ReconnectDelayMax}, below {nameof(ReconnectDelayMin)} ({ReconnectDelayMin}).");
-        if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan) mistakes.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
-        if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan) mistakes.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
-        if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax) mistakes.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
-        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollLimit) mistakes.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollLimit}.");
-        if (GroupOutstandingMax < 1) mistakes.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
-        if (GroupOutstandingBytesMax < 1) mistakes.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
-        if (GroupWindowBytes < GroupWindowBytesMin) mistakes.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
-        return mistakes;
+        var errors = new List<string>();
+        if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
+        if (endpoint is { RequiresTls: true } && Tls is null) errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
+        CheckPositive(errors, nameof(CallTimeout), CallTimeout);
+        CheckPositive(errors, nameof(SendTimeout), SendTimeout);
+        CheckPositive(errors, nameof(ReconnectDelayMin), ReconnectDelayMin);
+        if (ReconnectDelayMax < ReconnectDelayMin) errors.Add($"{nameof(ReconnectDelayMax)} is {ReconnectDelayMax}, below {nameof(ReconnectDelayMin)} ({ReconnectDelayMin}).");
+        if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
+        if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
+        if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax) errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
+        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollLimit) errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollLimit}.");
+        if (GroupOutstandingMax < 1) errors.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
+        if (GroupOutstandingBytesMax < 1) errors.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
+        if (GroupWindowBytes < GroupWindowBytesMin) errors.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
+        return errors;
     }
 
     /// <summary>Returns a copy with all durations clamped to values that timers accept.</summary>
-    internal MembershipClientOptions ForTimers() => this with
+    internal MembershipClientOptions WithClampedDurations() => this with
     {
-        CallTimeout = Delays.AsLimit(CallTimeout),
-        SendTimeout = Delays.AsLimit(SendTimeout),
-        ReconnectDelayMin = Delays.AsPause(ReconnectDelayMin),
-        ReconnectDelayMax = Delays.AsPause(ReconnectDelayMax),
+        CallTimeout = Delays.ToTimeout(CallTimeout),
+        SendTimeout = Delays.ToTimeout(SendTimeout),
+        ReconnectDelayMin = Delays.ClampDelay(ReconnectDelayMin),
+        ReconnectDelayMax = Delays.ClampDelay(ReconnectDelayMax),
     };
 
     private const int ProgramNameBytesMax = 64;
     private const int GroupWindowBytesMin = 64 * 1024;
     private static readonly TimeSpan LockPollLimit = TimeSpan.FromMilliseconds(10);
 
-    private static void CheckPositive(List<string> mistakes, string name, TimeSpan value)
+    private static void CheckPositive(List<string> errors, string name, TimeSpan value)
     {
-        if (value <= TimeSpan.Zero && value != Timeout.InfiniteTimeSpan) mistakes.Add($"{name} is {value}; it must be positive.");
+        if (value <= TimeSpan.Zero && value != Timeout.InfiniteTimeSpan) errors.Add($"{name} is {value}; it must be positive.");
     }
 }
 

@@ -81,25 +81,25 @@ public class MembershipException : Exception
     internal string Detail { get => field ?? Message; init; }
 
     /// <summary>Whether a retry may succeed without any intervention. Retrying a send can deliver the message twice.</summary>
-    public bool IsTransient => ServerWords.IsTransient(Word) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
+    public bool IsTransient => DaemonErrorCodes.IsTransient(Word) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
 
     internal static MembershipException From(RpcException failure, string operation)
     {
-        var told = RichError.From(failure);
+        var errorInfo = RichError.From(failure);
         string detail = failure.Status.Detail.Length > 0 ? failure.Status.Detail : failure.StatusCode.ToString();
-        return new MembershipException(ServerWords.ReasonOf(told?.Reason) ?? ReasonOf(failure.StatusCode), $"{operation}: {detail}", failure)
+        return new MembershipException(DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode), $"{operation}: {detail}", failure)
         {
             Detail = detail,
-            Word = told?.Reason,
-            Metadata = told?.Metadata ?? ReadOnlyDictionary<string, string>.Empty,
+            Word = errorInfo?.Reason,
+            Metadata = errorInfo?.Metadata ?? ReadOnlyDictionary<string, string>.Empty,
         };
     }
 
     /// <summary>Wraps an unexpected exception from a background loop, to report it to the callers that depend on the loop.</summary>
-    internal static MembershipException Unexpected(Exception defect, string operation) =>
-        new(MembershipReason.Internal, $"{operation}: the SDK failed with {defect.GetType().Name}: {defect.Message}", defect);
+    internal static MembershipException Unexpected(Exception exception, string operation) =>
+        new(MembershipReason.Internal, $"{operation}: the SDK failed with {exception.GetType().Name}: {exception.Message}", exception);
 
-    private static MembershipReason ReasonOf(StatusCode code) => code switch
+    private static MembershipReason MapStatusCode(StatusCode code) => code switch
     {
         StatusCode.Unavailable or StatusCode.Cancelled => MembershipReason.Unavailable,
         StatusCode.DeadlineExceeded => MembershipReason.TimedOut,
@@ -137,8 +137,8 @@ public sealed class SubscriptionCutException : MembershipException
     /// <summary>Creates the exception for a daemon's refusal to resume after a position.</summary>
     internal static SubscriptionCutException From(MembershipException refused, ulong lastPosition)
     {
-        bool isTold = ulong.TryParse(refused.Metadata.GetValueOrDefault(ServerWords.OldestPosition), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
-        ulong resume = refused.Word is ServerWords.WatchCut ? lastPosition : isTold ? oldest : 0;
+        bool hasOldest = ulong.TryParse(refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPosition), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
+        ulong resume = refused.Word is DaemonErrorCodes.WatchCut ? lastPosition : hasOldest ? oldest : 0;
         return new SubscriptionCutException(resume, lastPosition, refused.Message, refused);
     }
 

@@ -34,13 +34,13 @@ public sealed class MulticastStream : IAsyncDisposable
     private readonly AsyncDuplexStreamingCall<MulticastRequest, MulticastResponse> _call;
     private readonly MulticastOptions _options;
     private readonly TimeProvider _time;
-    private readonly OutstandingGate _room;
+    private readonly OutstandingGate _outstanding;
     private readonly ConcurrentQueue<int> _sizes = new();
     private readonly Channel<ByteString> _accepted = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
     private readonly Channel<(MulticastReceipt Receipt, int Bytes)> _receipts = Channel.CreateUnbounded<(MulticastReceipt, int)>(new UnboundedChannelOptions { SingleWriter = true });
     private readonly Task _sending;
     private readonly Task _receiving;
-    private readonly Lock _acceptance = new();
+    private readonly Lock _acceptGate = new();
     private bool _isComplete;
     private long _acceptedCount;
     private long _confirmedCount;
@@ -55,7 +55,7 @@ public sealed class MulticastStream : IAsyncDisposable
         _options = options;
         _time = time;
         // The channels are unbounded, but this gate limits how many entries they can hold.
-        _room = new OutstandingGate(options.MaxOutstanding, options.MaxOutstandingBytes);
+        _outstanding = new OutstandingGate(options.MaxOutstanding, options.MaxOutstandingBytes);
         _sending = SendAcceptedAsync();
         _receiving = ReceiveAsync();
     }
@@ -71,8 +71,8 @@ public sealed class MulticastStream : IAsyncDisposable
     public ValueTask SendAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
     {
         var message = ByteString.CopyFrom(payload.Span);
-        bool isIn = !cancellationToken.IsCancellationRequested && _room.TryEnter(message.Length);
-        if (!isIn) return SendWhenRoomAsync(message, cancellationToken);
+        bool isAdmitted = !cancellationToken.IsCancellationRequested && _outstanding.TryEnter(message.Length);
+        if (!isAdmitted) return SendWhenAdmittedAsync(message, cancellationToken);
         Accept(message);
         return ValueTask.CompletedTask;
     }
@@ -85,7 +85,7 @@ public sealed class MulticastStream : IAsyncDisposable
         {
             while (_receipts.Reader.TryRead(out var next))
             {
-                _room.Exit(next.Bytes);
+                _outstanding.Exit(next.Bytes);
                 yield return next.Receipt;
             }
         }
@@ -95,7 +95,7 @@ public sealed class MulticastStream : IAsyncDisposable
     /// <remarks>Throws <see cref="MulticastInterruptedException"/> if the connection is lost first. Cancellation only stops the wait.</remarks>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
-        AcceptNoMore();
+        StopAccepting();
         await Task.WhenAll(_sending, _receiving).WaitAsync(cancellationToken).ConfigureAwait(false);
         if (Volatile.Read(ref _failure) is { } failure) throw failure;
     }
@@ -104,11 +104,11 @@ public sealed class MulticastStream : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
-        AcceptNoMore();
+        StopAccepting();
         var finished = Task.WhenAll(_sending, _receiving);
         try
         {
-            await finished.WaitAsync(Delays.AsLimit(_options.FlushTimeout), _time).ConfigureAwait(false);
+            await finished.WaitAsync(Delays.ToTimeout(_options.FlushTimeout), _time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -118,17 +118,17 @@ public sealed class MulticastStream : IAsyncDisposable
         await finished.ConfigureAwait(false);
     }
 
-    private async ValueTask SendWhenRoomAsync(ByteString message, CancellationToken cancellationToken)
+    private async ValueTask SendWhenAdmittedAsync(ByteString message, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (!await _room.EnterAsync(message.Length, cancellationToken).ConfigureAwait(false)) throw Closed();
+        if (!await _outstanding.EnterAsync(message.Length, cancellationToken).ConfigureAwait(false)) throw CreateClosedException();
         Accept(message);
     }
 
     private void Accept(ByteString message)
     {
         // Count the message before the stream can end, so that a failure reports it as unconfirmed.
-        lock (_acceptance)
+        lock (_acceptGate)
         {
             if (!_isComplete)
             {
@@ -138,20 +138,20 @@ public sealed class MulticastStream : IAsyncDisposable
                 return;
             }
         }
-        _room.Exit(message.Length);
-        throw Closed();
+        _outstanding.Exit(message.Length);
+        throw CreateClosedException();
     }
 
-    private void AcceptNoMore()
+    private void StopAccepting()
     {
-        lock (_acceptance)
+        lock (_acceptGate)
         {
             _isComplete = true;
             _accepted.Writer.TryComplete();
         }
     }
 
-    private Exception Closed() =>
+    private Exception CreateClosedException() =>
         Volatile.Read(ref _failure) ?? (Exception)new InvalidOperationException("The multicast stream is completed and accepts no more messages.");
 
     /// <summary>Batches the accepted messages into requests. Failures are reported by the receive loop, which gets the call's status.</summary>
@@ -182,7 +182,7 @@ public sealed class MulticastStream : IAsyncDisposable
             await _call.RequestStream.WriteAllAsync(requests.Reader, CancellationToken.None).ConfigureAwait(false);
             await _call.RequestStream.CompleteAsync().ConfigureAwait(false);
         }
-        catch (Exception ended) when (CallEnd.IsSeenIn(ended))
+        catch (Exception ended) when (CallTermination.IsIndicatedBy(ended))
         {
             // The receive loop gets the call's status and reports it to all callers.
             requests.Writer.TryComplete();
@@ -208,7 +208,7 @@ public sealed class MulticastStream : IAsyncDisposable
     {
         try
         {
-            while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)) Give(_call.ResponseStream.Current);
+            while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)) PublishReceipts(_call.ResponseStream.Current);
             if (AcceptedCount == ConfirmedCount && _accepted.Reader.Completion.IsCompleted) End(null);
             else End(new MembershipException(MembershipReason.Unavailable, "Multicast: the daemon ended the stream."));
         }
@@ -216,13 +216,13 @@ public sealed class MulticastStream : IAsyncDisposable
         {
             End(MembershipException.From(broken, "Multicast"));
         }
-        catch (Exception defect)
+        catch (Exception exception)
         {
-            End(MembershipException.Unexpected(defect, "Multicast"));
+            End(MembershipException.Unexpected(exception, "Multicast"));
         }
     }
 
-    private void Give(MulticastResponse response)
+    private void PublishReceipts(MulticastResponse response)
     {
         foreach (var receipt in response.Receipts)
         {
@@ -230,7 +230,7 @@ public sealed class MulticastStream : IAsyncDisposable
             string? failure = receipt.Failure.Length > 0 ? receipt.Failure : null;
             var given = new MulticastReceipt(number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs, failure) { IsIndeterminate = receipt.InDoubt };
             if (!_sizes.TryDequeue(out int bytes)) continue;   // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
-            if (_options.DiscardReceipts) _room.Exit(bytes);
+            if (_options.DiscardReceipts) _outstanding.Exit(bytes);
             else _receipts.Writer.TryWrite((given, bytes));
         }
     }
@@ -239,7 +239,7 @@ public sealed class MulticastStream : IAsyncDisposable
     {
         if (cause is not null)
         {
-            lock (_acceptance)
+            lock (_acceptGate)
             {
                 Volatile.Write(ref _failure, new MulticastInterruptedException(_confirmedCount, _acceptedCount - _confirmedCount, cause));
                 _isComplete = true;
@@ -247,6 +247,6 @@ public sealed class MulticastStream : IAsyncDisposable
             }
         }
         _receipts.Writer.TryComplete(_failure);
-        _room.Close();
+        _outstanding.Close();
     }
 }

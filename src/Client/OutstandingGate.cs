@@ -5,7 +5,7 @@ namespace Membership.Client;
 internal sealed class OutstandingGate(int maxMessages, long maxBytes)
 {
     private readonly Lock _lock = new();
-    private readonly LinkedList<Waiter> _line = [];
+    private readonly LinkedList<Waiter> _waiters = [];
     private int _messages;
     private long _bytes;
     private bool _closed;
@@ -15,8 +15,8 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
     {
         lock (_lock)
         {
-            if (_closed || _line.Count > 0 || !HasRoom(bytes)) return false;
-            Count(bytes);
+            if (_closed || _waiters.Count > 0 || !HasCapacity(bytes)) return false;
+            Reserve(bytes);
             return true;
         }
     }
@@ -24,20 +24,20 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
     /// <summary>Waits until the message is admitted. Returns false if the gate is closed. A canceled wait does not admit the message.</summary>
     public async ValueTask<bool> EnterAsync(long bytes, CancellationToken cancellationToken)
     {
-        LinkedListNode<Waiter> place;
+        LinkedListNode<Waiter> waiterNode;
         lock (_lock)
         {
             if (_closed) return false;
-            if (_line.Count == 0 && HasRoom(bytes))
+            if (_waiters.Count == 0 && HasCapacity(bytes))
             {
-                Count(bytes);
+                Reserve(bytes);
                 return true;
             }
-            place = _line.AddLast(new Waiter(bytes));
+            waiterNode = _waiters.AddLast(new Waiter(bytes));
         }
 
-        await using var registration = cancellationToken.UnsafeRegister(_ => Leave(place, cancellationToken), null).ConfigureAwait(false);
-        return await place.Value.Entered.Task.ConfigureAwait(false);
+        await using var registration = cancellationToken.UnsafeRegister(_ => CancelWait(waiterNode, cancellationToken), null).ConfigureAwait(false);
+        return await waiterNode.Value.Entered.Task.ConfigureAwait(false);
     }
 
     public void Exit(long bytes)
@@ -46,7 +46,7 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
         {
             _messages--;
             _bytes -= bytes;
-            AdmitFromLine();
+            AdmitWaiters();
         }
     }
 
@@ -55,37 +55,37 @@ internal sealed class OutstandingGate(int maxMessages, long maxBytes)
         lock (_lock)
         {
             _closed = true;
-            foreach (var waiter in _line) waiter.Entered.TrySetResult(false);
-            _line.Clear();
+            foreach (var waiter in _waiters) waiter.Entered.TrySetResult(false);
+            _waiters.Clear();
         }
     }
 
-    private bool HasRoom(long bytes) => _messages < maxMessages && (_bytes + bytes <= maxBytes || _messages == 0);
+    private bool HasCapacity(long bytes) => _messages < maxMessages && (_bytes + bytes <= maxBytes || _messages == 0);
 
-    private void Count(long bytes)
+    private void Reserve(long bytes)
     {
         _messages++;
         _bytes += bytes;
     }
 
-    private void AdmitFromLine()
+    private void AdmitWaiters()
     {
-        while (_line.First is { } first && HasRoom(first.Value.Bytes))
+        while (_waiters.First is { } first && HasCapacity(first.Value.Bytes))
         {
-            _line.RemoveFirst();
-            Count(first.Value.Bytes);
+            _waiters.RemoveFirst();
+            Reserve(first.Value.Bytes);
             first.Value.Entered.TrySetResult(true);
         }
     }
 
-    private void Leave(LinkedListNode<Waiter> place, CancellationToken cancellationToken)
+    private void CancelWait(LinkedListNode<Waiter> waiterNode, CancellationToken cancellationToken)
     {
         lock (_lock)
         {
-            if (place.List is null) return;   // The waiter was already admitted, or the gate was closed.
-            _line.Remove(place);
-            place.Value.Entered.TrySetCanceled(cancellationToken);
-            AdmitFromLine();
+            if (waiterNode.List is null) return;   // The waiter was already admitted, or the gate was closed.
+            _waiters.Remove(waiterNode);
+            waiterNode.Value.Entered.TrySetCanceled(cancellationToken);
+            AdmitWaiters();
         }
     }
 

@@ -4,7 +4,7 @@ namespace Membership.Client;
 
 /// <summary>Reads a server stream and reopens it after a lost connection. The caller's cursor determines where the new stream resumes.</summary>
 internal sealed class ResumingReader<TResponse>(
-    string operation, MembershipClientOptions options, Reconnect reconnect, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
+    string operation, MembershipClientOptions options, ReconnectPolicy reconnect, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
     : IDisposable
 {
     private readonly long _started = options.TimeProvider.GetTimestamp();
@@ -33,13 +33,13 @@ internal sealed class ResumingReader<TResponse>(
                 cancellationToken.ThrowIfCancellationRequested();
                 failure = MembershipException.From(broken, operation);
             }
-            await WaitForNextTryAsync(failure, cancellationToken).ConfigureAwait(false);
+            await WaitBeforeRetryAsync(failure, cancellationToken).ConfigureAwait(false);
         }
     }
 
     public void Dispose() => _call?.Dispose();
 
-    private async Task WaitForNextTryAsync(MembershipException failure, CancellationToken cancellationToken)
+    private async Task WaitBeforeRetryAsync(MembershipException failure, CancellationToken cancellationToken)
     {
         _call?.Dispose();
         _call = null;

@@ -46,10 +46,10 @@ public sealed class CpgCounters
     public long Synchronisations { get; internal set; }
 
     /// <summary>The number of join list exchanges that a view change aborted.</summary>
-    public long SynchronisationsCut { get; internal set; }
+    public long SynchronisationsAborted { get; internal set; }
 
     /// <summary>The number of memberships that were missing from their own node's join list. A nonzero value indicates a bug.</summary>
-    public long Ghosts { get; internal set; }
+    public long UnconfirmedMemberships { get; internal set; }
 
     /// <summary>Returns the number of messages dropped for the given reason.</summary>
     public long Dropped(GroupError error) => _dropped[(int)error];

@@ -30,93 +30,93 @@ public sealed partial class CpgNode
     public void OnView(View view, ICpgEffects effects)
     {
         ArgumentNullException.ThrowIfNull(view);
-        if (_lists.IsActive) CutSynchronisation(effects);
+        if (_lists.IsActive) AbortSynchronisation(effects);
         if (view.Transitional) return;
         _view = view.Id;
         var kept = new HashSet<ViewMember>(view.Members);
         kept.ExceptWith(view.Joined);
-        _self = Self(view);
+        _self = FindSelf(view);
         kept.Add(_self);
-        _table.StageOnly(kept);
+        _table.StageRemovalOfAllExcept(kept);
         Emit(GroupReason.NodeDown, effects);
-        if (!_table.TryNode(_self.Node, _self.Boot, out _)) _table.AddNode(_self);
+        if (!_table.TryGetNode(_self.Node, _self.Incarnation, out _)) _table.AddNode(_self);
         Invariant.Holds(_table.NodeCount <= view.Members.Count, "CPG-2", $"{_table.NodeCount} nodes in a view of {view.Members.Count}");
         if (_table.NodeCount == view.Members.Count) return;
         _lists.Begin(view);
-        _owesList = true;
-        WriteOwedList(effects);
+        _isJoinListPending = true;
+        SubmitPendingJoinList(effects);
     }
 
     /// <summary>Submits this node's join list once all parts of its previous list have been delivered, so at most one list is queued however often the view changes.</summary>
     /// <remarks>The delay does not affect the content, because this node's memberships cannot change during an exchange.</remarks>
-    private void WriteOwedList(ICpgEffects effects)
+    private void SubmitPendingJoinList(ICpgEffects effects)
     {
-        if (!_owesList || _ownParts > 0 || !_lists.IsActive) return;
-        Invariant.Holds(_table.TryNode(_self.Node, _self.Boot, out var own), "CPG-1", $"node {_self.Node}");
-        _owesList = false;
-        _ownParts = new JoinListWriter(_view.Ring, ControlBytes, effects).Write(_table.Groups(), own!);   // not null: checked above
+        if (!_isJoinListPending || _ownPartsInFlight > 0 || !_lists.IsActive) return;
+        Invariant.Holds(_table.TryGetNode(_self.Node, _self.Incarnation, out var own), "CPG-1", $"node {_self.Node}");
+        _isJoinListPending = false;
+        _ownPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.Groups(), own!);   // not null: checked above
     }
 
     /// <summary>Handles the delivery of one part of this node's own join list, possibly in a later view than the one it was written for.</summary>
-    private void OnOwnPart(ICpgEffects effects)
+    private void OnOwnJoinListPart(ICpgEffects effects)
     {
-        if (_ownParts > 0) _ownParts--;
-        WriteOwedList(effects);
+        if (_ownPartsInFlight > 0) _ownPartsInFlight--;
+        SubmitPendingJoinList(effects);
     }
 
     private void OnJoinList(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
-        if (_lists.Take(delivery, payload) is { } error) Counters.Drop(error);
-        if (_lists.IsComplete) EndSynchronisation(effects);
+        if (_lists.AddPart(delivery, payload) is { } error) Counters.Drop(error);
+        if (_lists.IsComplete) CompleteSynchronisation(effects);
     }
 
     /// <summary>Completes the exchange: replaces each node's memberships with its join list, then processes the buffered messages.</summary>
     /// <remarks>Nodes from different views hold different state. The result is the same on all of them only because it depends on the lists alone.</remarks>
-    private void EndSynchronisation(ICpgEffects effects)
+    private void CompleteSynchronisation(ICpgEffects effects)
     {
         Counters.Synchronisations++;
         _table.BeginConfirmation();
         foreach (var (name, list) in _lists.All)
         {
-            if (_table.TryNode(name.Node, name.Boot, out var known)) RemoveGhosts(known, list);
+            if (_table.TryGetNode(name.Node, name.Incarnation, out var known)) RemoveUnconfirmed(known, list);
         }
 
         Emit(GroupReason.ProcessDown, effects);
         foreach (var (name, list) in _lists.All)
         {
-            if (!_table.TryNode(name.Node, name.Boot, out var node)) node = _table.AddNode(name);
-            foreach (var part in list.Parts) TakeList(node, part);
+            if (!_table.TryGetNode(name.Node, name.Incarnation, out var node)) node = _table.AddNode(name);
+            foreach (var part in list.Parts) ApplyJoinListPart(node, part);
         }
 
         Emit(GroupReason.NodeUp, effects);
         _lists.End();
-        ProcessWaiting(effects);
+        ProcessBuffered(effects);
     }
 
     /// <summary>Removes the memberships that are missing from, or differ in, the node's own join list.</summary>
-    private void RemoveGhosts(NodeMembers node, JoinList list)
+    private void RemoveUnconfirmed(NodeMembers node, JoinList list)
     {
         foreach (var part in list.Parts)
         {
             var reader = new JoinListReader(part);
             while (reader.TryNext(out var entry))
             {
-                if (node.Slots.TryGetValue(entry.Slot, out var membership) && !_table.Confirm(membership, entry, reader.Name)) RemoveGhost(node, membership);
+                if (node.Slots.TryGetValue(entry.Slot, out var membership) && !_table.Confirm(membership, entry, reader.Name)) RemoveUnconfirmedMembership(node, membership);
             }
         }
 
-        foreach (var ghost in _table.Unconfirmed(node)) RemoveGhost(node, ghost);
+        foreach (var unconfirmed in _table.Unconfirmed(node)) RemoveUnconfirmedMembership(node, unconfirmed);
     }
 
-    private void RemoveGhost(NodeMembers node, Membership ghost)
+    private void RemoveUnconfirmedMembership(NodeMembers node, Membership unconfirmed)
     {
-        Counters.Ghosts++;
-        _table.StageLeave(node, ghost);
-        if (node.Name.Node == _options.Self) _local.Remove(ghost.Slot);
+        Counters.UnconfirmedMemberships++;
+        _table.StageLeave(node, unconfirmed);
+        if (node.Name.Node == _options.Self) _local.Remove(unconfirmed.Slot);
     }
 
-    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveGhosts"/>.</summary>
-    private void TakeList(NodeMembers node, byte[] part)
+    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveUnconfirmed"/>.</summary>
+    private void ApplyJoinListPart(NodeMembers node, byte[] part)
     {
         var reader = new JoinListReader(part);
         while (reader.TryNext(out var entry))
@@ -126,25 +126,25 @@ public sealed partial class CpgNode
         }
     }
 
-    private void CutSynchronisation(ICpgEffects effects)
+    private void AbortSynchronisation(ICpgEffects effects)
     {
-        Counters.SynchronisationsCut++;
+        Counters.SynchronisationsAborted++;
         _lists.End();
-        ProcessWaiting(effects);
+        ProcessBuffered(effects);
     }
 
-    private void ProcessWaiting(ICpgEffects effects)
+    private void ProcessBuffered(ICpgEffects effects)
     {
-        for (var index = 0; index < _waiting.Count; index++)
+        for (var index = 0; index < _buffered.Count; index++)
         {
-            var payload = _waiting.Read(index, out var delivery);
+            var payload = _buffered.Read(index, out var delivery);
             Process(delivery, payload, effects);
         }
 
-        _waiting.Clear();
+        _buffered.Clear();
     }
 
-    private ViewMember Self(View view)
+    private ViewMember FindSelf(View view)
     {
         foreach (var member in view.Members)
         {

@@ -14,12 +14,12 @@ public sealed partial class CpgNode
     private readonly GroupTable _table;
     private readonly LocalMemberships _local;
     private readonly JoinLists _lists = new();
-    private readonly MessageBuffer _waiting = new();
+    private readonly MessageBuffer _buffered = new();
     private readonly Dictionary<string, int> _watched = [];
     private ViewId _view;
     private ViewMember _self;
-    private int _ownParts;      // parts of this node's join lists that are submitted but not yet delivered
-    private bool _owesList;     // the current view needs this node's join list, which is not yet submitted
+    private int _ownPartsInFlight;      // parts of this node's join lists that are submitted but not yet delivered
+    private bool _isJoinListPending;     // the current view needs this node's join list, which is not yet submitted
 
     public CpgNode(CpgOptions options)
     {
@@ -72,7 +72,7 @@ public sealed partial class CpgNode
     /// <summary>Makes a closed session leave all its groups with reason ProcessDown.</summary>
     public void EndSession(uint session, ICpgEffects effects)
     {
-        foreach (var slots in _local.EndSession(session).Chunk((ControlBytes - 2) / GroupWire.VarintBytesMax))
+        foreach (var slots in _local.EndSession(session).Chunk((ControlMessageBytesMax - 2) / GroupWire.VarintBytesMax))
             SubmitLeave(slots, GroupReason.ProcessDown, effects);
     }
 
@@ -91,10 +91,10 @@ public sealed partial class CpgNode
     {
         if (!_local.TryGet(slot, out var membership) || membership.IsLeaving) return new SendResult(GroupStatus.NotJoined, 0);
         if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupStatus.TooLarge, 0);
-        if (_waiting.Bytes > CpgOptions.WaitingBytesMax) return new SendResult(GroupStatus.QueueFull, 0);
+        if (_buffered.Bytes > CpgOptions.BufferedBytesMax) return new SendResult(GroupStatus.QueueFull, 0);
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
         var (status, counter) = effects.Submit(header[..GroupWire.WriteMessageHeader(header, slot)], payload, level);
-        return new SendResult(Status(status), counter);
+        return new SendResult(ToGroupStatus(status), counter);
     }
 
     /// <summary>Handles a process group message in total order. Every node counts and drops the same malformed messages.</summary>
@@ -103,14 +103,14 @@ public sealed partial class CpgNode
         var isList = KindOf(payload) == GroupMessageKind.JoinList;
         if (!_lists.IsActive) Process(delivery, payload, effects);
         else if (isList) OnJoinList(delivery, payload, effects);
-        else _waiting.Add(delivery, payload);
-        if (isList && delivery.Sender == _options.Self) OnOwnPart(effects);
+        else _buffered.Add(delivery, payload);
+        if (isList && delivery.Sender == _options.Self) OnOwnJoinListPart(effects);
     }
 
     /// <summary>Applies a message, or drops it if the sender has not synchronised its group state with this node.</summary>
     private void Process(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
-        if (!_table.TryNode(delivery.Sender, delivery.SenderBoot, out var node))
+        if (!_table.TryGetNode(delivery.Sender, delivery.SenderIncarnation, out var node))
         {
             Counters.Drop(GroupError.NotSynchronised);
             return;
@@ -129,7 +129,7 @@ public sealed partial class CpgNode
     private void OnGroupMessage(in Delivery delivery, NodeMembers node, ReadOnlySpan<byte> body, ICpgEffects effects)
     {
         var reader = new GroupMessageReader(body);
-        var slot = reader.Varint();
+        var slot = reader.ReadVarint();
         if (reader.HasFailed)
         {
             Counters.Drop(GroupError.Malformed);
@@ -146,26 +146,26 @@ public sealed partial class CpgNode
 
         Counters.Messages++;
         if (!isOwn && membership.Group.LocalMembers == 0 && !_watched.ContainsKey(membership.Group.Name)) return;
-        effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery), reader.Rest);
+        effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery), reader.Remaining);
     }
 
     private void OnJoin(NodeMembers node, GroupMessageReader reader, ICpgEffects effects)
     {
-        var (slot, session, pid) = (reader.Varint(), reader.Varint(), reader.Varint());
+        var (slot, session, pid) = (reader.ReadVarint(), reader.ReadVarint(), reader.ReadVarint());
         if (reader.HasFailed || slot == 0)
         {
             Counters.Drop(GroupError.Malformed);
             return;
         }
 
-        if (_table.StageJoin(node, slot, session, pid, reader.Rest) is { } error) Counters.Drop(error);
+        if (_table.StageJoin(node, slot, session, pid, reader.Remaining) is { } error) Counters.Drop(error);
         else Emit(GroupReason.Join, effects);
     }
 
     private void OnLeave(NodeMembers node, GroupMessageReader reader, ICpgEffects effects)
     {
-        var why = reader.Byte();
-        if (CheckLeave(node, reader, why) is { } error)
+        var reason = reader.ReadByte();
+        if (CheckLeave(node, reader, reason) is { } error)
         {
             Counters.Drop(error);
             return;
@@ -173,21 +173,21 @@ public sealed partial class CpgNode
 
         while (!reader.IsAtEnd)
         {
-            var slot = reader.Varint();
+            var slot = reader.ReadVarint();
             _table.StageLeave(node, node.Slots[slot]);
             if (node.Name.Node == _options.Self) _local.Remove(slot);
         }
 
-        Emit((GroupReason)why, effects);
+        Emit((GroupReason)reason, effects);
     }
 
     /// <summary>Validates a whole leave message before any of it is applied: the slots must ascend and must all belong to the sender.</summary>
-    private static GroupError? CheckLeave(NodeMembers node, GroupMessageReader reader, byte why)
+    private static GroupError? CheckLeave(NodeMembers node, GroupMessageReader reader, byte reason)
     {
-        if (reader.HasFailed || reader.IsAtEnd || why is not ((byte)GroupReason.Leave or (byte)GroupReason.ProcessDown)) return GroupError.Malformed;
+        if (reader.HasFailed || reader.IsAtEnd || reason is not ((byte)GroupReason.Leave or (byte)GroupReason.ProcessDown)) return GroupError.Malformed;
         for (uint last = 0; !reader.IsAtEnd;)
         {
-            var slot = reader.Varint();
+            var slot = reader.ReadVarint();
             if (reader.HasFailed || slot <= last) return GroupError.Malformed;
             if (!node.Slots.ContainsKey(slot)) return GroupError.UnknownSlot;
             last = slot;
@@ -197,7 +197,7 @@ public sealed partial class CpgNode
     }
 
     /// <summary>The maximum size of a control message in bytes, capped at the ring's message limit.</summary>
-    private int ControlBytes => Math.Min(GroupWire.ControlBytesMax, _options.MessageBytesMax);
+    private int ControlMessageBytesMax => Math.Min(GroupWire.ControlBytesMax, _options.MessageBytesMax);
 
     private void Emit(GroupReason reason, ICpgEffects effects) => Counters.Changes += _table.Emit(reason, _view, effects);
 
@@ -213,7 +213,7 @@ public sealed partial class CpgNode
 
     private static GroupMessageKind KindOf(ReadOnlySpan<byte> payload) => payload.IsEmpty ? default : (GroupMessageKind)payload[0];
 
-    private static GroupStatus Status(SubmitStatus status) => status switch
+    private static GroupStatus ToGroupStatus(SubmitStatus status) => status switch
     {
         SubmitStatus.Accepted => GroupStatus.Accepted,
         SubmitStatus.TooLarge => GroupStatus.TooLarge,

@@ -24,8 +24,8 @@ public static class GroupName
         for (var at = 0; at < name.Length;)
         {
             if (Rune.DecodeFromUtf16(name.AsSpan(at), out var rune, out var length) != OperationStatus.Done)
-                return Position($"contains an unpaired surrogate (U+{(int)name[at]:X4})", at);
-            if (Fault(rune) is { } fault) return Position(string.Create(CultureInfo.InvariantCulture, $"contains {fault} (U+{rune.Value:X4})"), at);
+                return FormatErrorAt($"contains an unpaired surrogate (U+{(int)name[at]:X4})", at);
+            if (DescribeInvalidCharacter(rune) is { } description) return FormatErrorAt(string.Create(CultureInfo.InvariantCulture, $"contains {description} (U+{rune.Value:X4})"), at);
             bytes += rune.Utf8SequenceLength;
             at += length;
         }
@@ -41,7 +41,7 @@ public static class GroupName
         ArgumentNullException.ThrowIfNull(right);
         var shared = left.AsSpan().CommonPrefixLength(right);
         if (shared == left.Length || shared == right.Length) return left.Length.CompareTo(right.Length);
-        return Weight(left[shared]).CompareTo(Weight(right[shared]));
+        return SortKey(left[shared]).CompareTo(SortKey(right[shared]));
     }
 
     internal static bool AreSame(string name, ReadOnlySpan<byte> utf8)
@@ -63,7 +63,7 @@ public static class GroupName
         return true;
     }
 
-    private static string? Fault(Rune rune)
+    private static string? DescribeInvalidCharacter(Rune rune)
     {
         if (rune.Value == ' ') return null;
         return Rune.GetUnicodeCategory(rune) switch
@@ -77,9 +77,9 @@ public static class GroupName
         };
     }
 
-    private static string Position(string what, int at) =>
-        string.Create(CultureInfo.InvariantCulture, $"The group name {what} at position {at + 1}. Remove that character.");
+    private static string FormatErrorAt(string problem, int at) =>
+        string.Create(CultureInfo.InvariantCulture, $"The group name {problem} at position {at + 1}. Remove that character.");
 
     /// <summary>Returns the sort key of a UTF-16 code unit. Surrogates sort last because they encode the highest code points.</summary>
-    private static int Weight(char unit) => char.IsSurrogate(unit) ? unit + 0x10000 : unit;
+    private static int SortKey(char unit) => char.IsSurrogate(unit) ? unit + 0x10000 : unit;
 }

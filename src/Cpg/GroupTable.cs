@@ -15,7 +15,7 @@ internal sealed class Membership(uint slot, GroupMember member, Group group)
     public Group Group { get; } = group;
 
     /// <summary>The number of the latest join list exchange in which the owning node listed this membership.</summary>
-    public long ConfirmedBy { get; set; }
+    public long ConfirmedInExchange { get; set; }
 }
 
 /// <summary>A process group and its members.</summary>
@@ -56,7 +56,7 @@ internal sealed class GroupTable(NodeId self)
     private readonly Dictionary<string, Group> _groups = new(StringComparer.Ordinal);
     private readonly Dictionary<NodeId, NodeMembers> _nodes = [];
     private readonly List<Group> _touched = [];
-    private long _confirmation;
+    private long _exchangeNumber;
 
     /// <summary>The number of nodes whose memberships are known, including this node.</summary>
     public int NodeCount => _nodes.Count;
@@ -73,8 +73,8 @@ internal sealed class GroupTable(NodeId self)
     public IReadOnlyList<GroupMember> MembersOf(string name) => _groups.TryGetValue(name, out var group) ? group.Members : [];
 
     /// <summary>Gets the memberships of one incarnation of a node. Returns false if they are unknown.</summary>
-    public bool TryNode(NodeId node, ulong boot, [NotNullWhen(true)] out NodeMembers? members) =>
-        _nodes.TryGetValue(node, out members) && members.Name.Boot == boot;
+    public bool TryGetNode(NodeId node, ulong incarnation, [NotNullWhen(true)] out NodeMembers? members) =>
+        _nodes.TryGetValue(node, out members) && members.Name.Incarnation == incarnation;
 
     public NodeMembers AddNode(ViewMember name)
     {
@@ -84,11 +84,11 @@ internal sealed class GroupTable(NodeId self)
     }
 
     /// <summary>Removes every node that is not in the set and stages the removal of its memberships.</summary>
-    public void StageOnly(HashSet<ViewMember> kept)
+    public void StageRemovalOfAllExcept(HashSet<ViewMember> kept)
     {
         foreach (var node in _nodes.Values.Where(node => !kept.Contains(node.Name)).OrderBy(node => node.Name.Node).ToArray())
         {
-            foreach (var membership in node.Slots.Values) StageMember(membership);
+            foreach (var membership in node.Slots.Values) StageRemoval(membership);
             _nodes.Remove(node.Name.Node);
         }
     }
@@ -103,11 +103,11 @@ internal sealed class GroupTable(NodeId self)
         var member = new GroupMember(node.Name.Node, pid, session);
         if (Array.BinarySearch(group.Members, member) >= 0)
         {
-            Forget(group);
+            RemoveIfEmpty(group);
             return GroupError.AlreadyMember;
         }
 
-        var membership = new Membership(slot, member, group) { ConfirmedBy = _confirmation };
+        var membership = new Membership(slot, member, group) { ConfirmedInExchange = _exchangeNumber };
         node.Slots.Add(slot, membership);
         group.Memberships++;
         Touch(group, member);
@@ -118,24 +118,24 @@ internal sealed class GroupTable(NodeId self)
     public void StageLeave(NodeMembers node, Membership membership)
     {
         node.Slots.Remove(membership.Slot);
-        StageMember(membership);
+        StageRemoval(membership);
     }
 
     /// <summary>Starts checking the table against the join lists. Call <see cref="Confirm"/> for each entry, then <see cref="Unconfirmed"/>.</summary>
-    public void BeginConfirmation() => _confirmation++;
+    public void BeginConfirmation() => _exchangeNumber++;
 
     /// <summary>Marks a membership as confirmed by the join list entry for its slot. Returns false if the entry describes a different membership.</summary>
     public bool Confirm(Membership membership, in JoinListEntry entry, ReadOnlySpan<byte> name)
     {
-        if (membership.ConfirmedBy == _confirmation) return true;
+        if (membership.ConfirmedInExchange == _exchangeNumber) return true;
         if (membership.Member.Session != entry.Session || membership.Member.Pid != entry.Pid || !GroupName.AreSame(membership.Group.Name, name)) return false;
-        membership.ConfirmedBy = _confirmation;
+        membership.ConfirmedInExchange = _exchangeNumber;
         return true;
     }
 
     /// <summary>Returns the node's memberships that its join list did not confirm.</summary>
     public Membership[] Unconfirmed(NodeMembers node) =>
-        [.. node.Slots.Values.Where(membership => membership.ConfirmedBy != _confirmation).OrderBy(membership => membership.Slot)];
+        [.. node.Slots.Values.Where(membership => membership.ConfirmedInExchange != _exchangeNumber).OrderBy(membership => membership.Slot)];
 
     /// <summary>Applies the staged changes and emits one event per group, in name order. Returns the number of events.</summary>
     public int Emit(GroupReason reason, ViewId view, ICpgEffects effects)
@@ -154,7 +154,7 @@ internal sealed class GroupTable(NodeId self)
                 if (member.Node == self) group.LocalMembers += isJoin ? 1 : -1;
             }
 
-            Forget(group);
+            RemoveIfEmpty(group);
             effects.Changed(new GroupChange(group.Name, view, group.Members, isJoin ? staged : [], isJoin ? [] : staged, reason, ++group.Changes));
         }
 
@@ -163,7 +163,7 @@ internal sealed class GroupTable(NodeId self)
         return events;
     }
 
-    private void StageMember(Membership membership)
+    private void StageRemoval(Membership membership)
     {
         membership.Group.Memberships--;
         Touch(membership.Group, membership.Member);
@@ -186,7 +186,7 @@ internal sealed class GroupTable(NodeId self)
         return fresh;
     }
 
-    private void Forget(Group group)
+    private void RemoveIfEmpty(Group group)
     {
         if (group.Memberships == 0) _groups.Remove(group.Name);
     }

@@ -71,7 +71,7 @@ public enum GroupStatus
     /// <summary>The message exceeds <see cref="CpgOptions.MessageBytesMax"/>.</summary>
     TooLarge,
 
-    /// <summary>The ring's send queue is full, or more than <see cref="CpgOptions.WaitingBytesMax"/> bytes are buffered during a join list exchange. Retry after further deliveries.</summary>
+    /// <summary>The ring's send queue is full, or more than <see cref="CpgOptions.BufferedBytesMax"/> bytes are buffered during a join list exchange. Retry after further deliveries.</summary>
     QueueFull,
 
     /// <summary>The node is leaving or has not started.</summary>
@@ -94,7 +94,7 @@ public sealed record CpgOptions
     public const int MembershipsPerNodeMax = 1 << 18;
 
     /// <summary>Sends are rejected while more than this many bytes are buffered during a join list exchange.</summary>
-    public const int WaitingBytesMax = 16 * 1024 * 1024;
+    public const int BufferedBytesMax = 16 * 1024 * 1024;
 
     /// <summary>The lowest allowed <see cref="MessageBytesMax"/>. A control message with the longest group name must fit.</summary>
     public const int MessageBytesMin = 1024;

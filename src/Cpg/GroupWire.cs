@@ -35,22 +35,22 @@ internal static class GroupWire
         return 1 + WriteVarint(header[1..], slot);
     }
 
-    public static int WriteVarint(Span<byte> room, uint value)
+    public static int WriteVarint(Span<byte> destination, uint value)
     {
         var length = 0;
-        for (; value >= 0x80; value >>= 7) room[length++] = (byte)(value | 0x80);
-        room[length++] = (byte)value;
+        for (; value >= 0x80; value >>= 7) destination[length++] = (byte)(value | 0x80);
+        destination[length++] = (byte)value;
         return length;
     }
 
-    public static int WriteJoinListHeader(Span<byte> room, uint part, RingId ring)
+    public static int WriteJoinListHeader(Span<byte> destination, uint part, RingId ring)
     {
-        room[0] = (byte)GroupMessageKind.JoinList;
-        room[1] = 0;
-        var length = 2 + WriteVarint(room[2..], part);
-        BinaryPrimitives.WriteUInt16LittleEndian(room[length..], ring.Representative.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(room[(length + 2)..], ring.Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(room[(length + 10)..], ring.Incarnation);
+        destination[0] = (byte)GroupMessageKind.JoinList;
+        destination[1] = 0;
+        var length = 2 + WriteVarint(destination[2..], part);
+        BinaryPrimitives.WriteUInt16LittleEndian(destination[length..], ring.Representative.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + 2)..], ring.Sequence);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + 10)..], ring.Incarnation);
         return length + RingBytes;
     }
 }
@@ -59,31 +59,31 @@ internal static class GroupWire
 internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
 {
     /// <summary>The unread bytes.</summary>
-    public ReadOnlySpan<byte> Rest { get; private set; } = bytes;
+    public ReadOnlySpan<byte> Remaining { get; private set; } = bytes;
 
     /// <summary>True if a read went past the end or found an invalid varint.</summary>
     public bool HasFailed { get; private set; }
 
-    public readonly bool IsAtEnd => Rest.IsEmpty;
+    public readonly bool IsAtEnd => Remaining.IsEmpty;
 
-    public byte Byte()
+    public byte ReadByte()
     {
-        var read = Bytes(1);
+        var read = ReadBytes(1);
         return read.IsEmpty ? (byte)0 : read[0];
     }
 
     /// <summary>Reads a 32-bit varint: seven bits per byte, least significant first. Only the shortest encoding is accepted.</summary>
-    public uint Varint()
+    public uint ReadVarint()
     {
         uint value = 0;
         for (var length = 0; length < GroupWire.VarintBytesMax; length++)
         {
-            var one = Byte();
+            var nextByte = ReadByte();
             if (HasFailed) return 0;
-            if (length == GroupWire.VarintBytesMax - 1 && one > 0x0F) break;
-            value |= (uint)(one & 0x7F) << (7 * length);
-            if (one >= 0x80) continue;
-            if (one == 0 && length > 0) break;
+            if (length == GroupWire.VarintBytesMax - 1 && nextByte > 0x0F) break;
+            value |= (uint)(nextByte & 0x7F) << (7 * length);
+            if (nextByte >= 0x80) continue;
+            if (nextByte == 0 && length > 0) break;
             return value;
         }
 
@@ -91,22 +91,22 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
         return 0;
     }
 
-    public ReadOnlySpan<byte> Bytes(int count)
+    public ReadOnlySpan<byte> ReadBytes(int count)
     {
-        if (HasFailed || Rest.Length < count)
+        if (HasFailed || Remaining.Length < count)
         {
             Fail();
             return default;
         }
 
-        var read = Rest[..count];
-        Rest = Rest[count..];
+        var read = Remaining[..count];
+        Remaining = Remaining[count..];
         return read;
     }
 
-    public RingId Ring()
+    public RingId ReadRingId()
     {
-        var read = Bytes(18);
+        var read = ReadBytes(18);
         if (read.IsEmpty) return RingId.None;
         return new RingId(
             new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(read)),
@@ -117,6 +117,6 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
     private void Fail()
     {
         HasFailed = true;
-        Rest = default;
+        Remaining = default;
     }
 }

@@ -35,18 +35,18 @@ internal sealed class JoinLists
     public IReadOnlyList<(ViewMember Name, JoinList List)> All => _lists;
 
     /// <summary>Adds one part of a join list. Returns null on success, or else the reason for rejecting it.</summary>
-    public GroupError? Take(in Delivery delivery, ReadOnlySpan<byte> message)
+    public GroupError? AddPart(in Delivery delivery, ReadOnlySpan<byte> message)
     {
         var reader = new GroupMessageReader(message[1..]);
-        var flags = reader.Byte();
-        var part = reader.Varint();
-        var ring = reader.Ring();
+        var flags = reader.ReadByte();
+        var part = reader.ReadVarint();
+        var ring = reader.ReadRingId();
         if (!reader.HasFailed && ring != _ring) return GroupError.StaleJoinList;
-        if (Find(new ViewMember(delivery.Sender, delivery.SenderBoot)) is not { IsClosed: false } list) return GroupError.StaleJoinList;
+        if (Find(new ViewMember(delivery.Sender, delivery.SenderIncarnation)) is not { IsClosed: false } list) return GroupError.StaleJoinList;
         var isLast = flags == GroupWire.LastPart;
-        if (reader.HasFailed || flags > GroupWire.LastPart || part != list.Parts.Count || (reader.IsAtEnd && !isLast) || !list.TryAdd(reader.Rest))
+        if (reader.HasFailed || flags > GroupWire.LastPart || part != list.Parts.Count || (reader.IsAtEnd && !isLast) || !list.TryAdd(reader.Remaining))
         {
-            list.Refuse();
+            list.Reject();
             _missing--;
             return GroupError.Malformed;
         }
@@ -99,7 +99,7 @@ internal sealed class JoinList
         return true;
     }
 
-    public void Refuse()
+    public void Reject()
     {
         Parts.Clear();
         IsClosed = true;
@@ -119,35 +119,35 @@ internal readonly record struct JoinListEntry(uint Slot, uint Session, uint Pid)
 internal ref struct JoinListReader(ReadOnlySpan<byte> body)
 {
     private GroupMessageReader _reader = new(body);
-    private uint _left;
-    private bool _isRefused;
+    private uint _remainingInGroup;
+    private bool _isInvalid;
 
     /// <summary>The group name of the entry that was read last.</summary>
     public ReadOnlySpan<byte> Name { get; private set; }
 
     /// <summary>True if the part is malformed.</summary>
-    public readonly bool HasFailed => _isRefused || _reader.HasFailed;
+    public readonly bool HasFailed => _isInvalid || _reader.HasFailed;
 
     public bool TryNext(out JoinListEntry entry)
     {
         entry = default;
-        if (_left == 0)
+        if (_remainingInGroup == 0)
         {
             if (_reader.IsAtEnd) return false;
-            Name = _reader.Bytes(_reader.Byte());
-            _left = _reader.Varint();
-            if (_reader.HasFailed || _left == 0 || !GroupName.IsWellFormed(Name)) return Fail();
+            Name = _reader.ReadBytes(_reader.ReadByte());
+            _remainingInGroup = _reader.ReadVarint();
+            if (_reader.HasFailed || _remainingInGroup == 0 || !GroupName.IsWellFormed(Name)) return Fail();
         }
 
-        _left--;
-        entry = new JoinListEntry(_reader.Varint(), _reader.Varint(), _reader.Varint());
+        _remainingInGroup--;
+        entry = new JoinListEntry(_reader.ReadVarint(), _reader.ReadVarint(), _reader.ReadVarint());
         if (_reader.HasFailed || entry.Slot == 0) return Fail();
         return true;
     }
 
     private bool Fail()
     {
-        _isRefused = true;
+        _isInvalid = true;
         return false;
     }
 }
@@ -166,7 +166,7 @@ internal sealed class JoinListWriter(RingId ring, int partBytes, ICpgEffects eff
     {
         for (var rank = 0; rank < groups.Length; rank++) groups[rank].Rank = (uint)rank;
         Membership[] memberships = [.. own.Slots.Values];
-        Array.Sort(Array.ConvertAll(memberships, static one => ((ulong)one.Group.Rank << 32) | one.Member.Session), memberships);
+        Array.Sort(Array.ConvertAll(memberships, static membership => ((ulong)membership.Group.Rank << 32) | membership.Member.Session), memberships);
         BeginPart();
         for (var start = 0; start < memberships.Length;)
         {

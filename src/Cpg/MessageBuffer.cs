@@ -3,7 +3,7 @@ using Membership.Totem;
 namespace Membership.Cpg;
 
 /// <summary>Buffers delivered messages, in order, until the join list exchange of a new view ends.</summary>
-/// <remarks>Payloads are copied into chunks. The size is bounded, because all nodes reject new sends above <see cref="CpgOptions.WaitingBytesMax"/>; only messages already queued can follow.</remarks>
+/// <remarks>Payloads are copied into chunks. The size is bounded, because all nodes reject new sends above <see cref="CpgOptions.BufferedBytesMax"/>; only messages already queued can follow.</remarks>
 internal sealed class MessageBuffer
 {
     private const int ChunkBytes = 64 * 1024;

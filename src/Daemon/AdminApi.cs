@@ -15,7 +15,7 @@ namespace Membership.Daemon;
 /// <summary>Implements AdminService (proto/membership/v1/admin.proto): cluster-wide vote changes, leaving the cluster, and reloading the configuration and keys. Calls are authorized before they reach this class.</summary>
 /// <param name="host">The host of the ring thread.</param>
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
-/// <param name="kept">The pending vote changes and the resulting quorum and configuration states.</param>
+/// <param name="records">The pending vote changes and the resulting quorum and configuration states.</param>
 /// <param name="protoQuorum">Replaces node ids with node names in messages.</param>
 /// <param name="reload">Reloads the configuration and key files.</param>
 /// <param name="leave">Starts a graceful shutdown, as SIGTERM does, and returns immediately.</param>
@@ -24,39 +24,39 @@ namespace Membership.Daemon;
 internal sealed class AdminApi(
     RingHost host,
     CurrentConfiguration configuration,
-    RingRecords kept,
+    RingRecords records,
     ProtoQuorum protoQuorum,
     ConfigurationReload reload,
     Action leave,
     Func<ServerCallContext, string, Proto.WhoAmIResponse> whoAmI,
-    TimeProvider time) : Proto.AdminService.AdminServiceBase, IAbility
+    TimeProvider time) : Proto.AdminService.AdminServiceBase, IDaemonModule
 {
-    void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
     /// <summary>The timeout for a vote change, after which its outcome is reported as unknown. The call's own deadline may be shorter.</summary>
-    public static readonly TimeSpan ChangeMax = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan VoteChangeTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ProtoConfiguration _protoConfiguration = new(configuration, kept.Views, reload);
+    private readonly ProtoConfiguration _protoConfiguration = new(configuration, records.Views, reload);
 
     /// <summary>How long to wait for all members to reload their configuration files.</summary>
-    private static readonly TimeSpan ReadMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ClusterReloadTimeout = TimeSpan.FromSeconds(5);
 
     public override async Task<Proto.SetVotesResponse> SetVotes(Proto.SetVotesRequest request, ServerCallContext context)
     {
-        await ChangeAsync(new QuorumChange.SetVotes(ApiErrors.FindNode(configuration.Value, request.Node), request.Votes), context.CancellationToken);
-        return new Proto.SetVotesResponse { VotesExpected = kept.Verdicts.Current?.State.Expected ?? 0 };
+        await ChangeQuorumAsync(new QuorumChange.SetVotes(ApiErrors.FindNode(configuration.Value, request.Node), request.Votes), context.CancellationToken);
+        return new Proto.SetVotesResponse { VotesExpected = records.QuorumStates.Current?.State.Expected ?? 0 };
     }
 
     public override async Task<Proto.SetExpectedVotesResponse> SetExpectedVotes(Proto.SetExpectedVotesRequest request, ServerCallContext context)
     {
         if (request.Votes == 0) throw ApiErrors.Invalid("EXPECTED_VOTES", "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
-        await ChangeAsync(new QuorumChange.SetExpected(request.Votes), context.CancellationToken);
-        return new Proto.SetExpectedVotesResponse { VotesNeeded = kept.Verdicts.Current?.State.Needed ?? 0 };
+        await ChangeQuorumAsync(new QuorumChange.SetExpected(request.Votes), context.CancellationToken);
+        return new Proto.SetExpectedVotesResponse { VotesNeeded = records.QuorumStates.Current?.State.Needed ?? 0 };
     }
 
     public override async Task<Proto.CancelWaitForAllResponse> CancelWaitForAll(Proto.CancelWaitForAllRequest request, ServerCallContext context)
     {
-        await ChangeAsync(new QuorumChange.CancelWaitForAll(), context.CancellationToken);
+        await ChangeQuorumAsync(new QuorumChange.CancelWaitForAll(), context.CancellationToken);
         return new Proto.CancelWaitForAllResponse();
     }
 
@@ -70,10 +70,10 @@ internal sealed class AdminApi(
     /// <summary>Reports what a reload of the files would change. If requested, also applies the changes that need no restart.</summary>
     public override async Task<Proto.ReloadResponse> Reload(Proto.ReloadRequest request, ServerCallContext context)
     {
-        var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken).OrStopped();
+        var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken).WithStoppedAsRpcError();
         if (request is { Apply: true, Everywhere: true } && response.Mistakes.Count == 0)
         {
-            await ReadEverywhereAsync(context.CancellationToken).OrStopped();
+            await ReloadOnAllMembersAsync(context.CancellationToken).WithStoppedAsRpcError();
             response.Applied = true;
         }
         if (response.Applied) response.Cluster = await GetConfiguration(new Proto.GetConfigurationRequest(), context);
@@ -82,24 +82,24 @@ internal sealed class AdminApi(
 
     public override async Task<Proto.GetConfigurationResponse> GetConfiguration(Proto.GetConfigurationRequest request, ServerCallContext context)
     {
-        var (configuration, resources) = await host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), context.CancellationToken).OrStopped();
-        return _protoConfiguration.Of(configuration, resources);
+        var (configuration, resources) = await host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), context.CancellationToken).WithStoppedAsRpcError();
+        return _protoConfiguration.ToProto(configuration, resources);
     }
 
     /// <summary>Asks every member to reload its configuration file. A member that does not respond in time shows up in the configuration report that follows.</summary>
-    private async Task ReadEverywhereAsync(CancellationToken cancellationToken)
+    private async Task ReloadOnAllMembersAsync(CancellationToken cancellationToken)
     {
-        var number = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
-        using var limit = new CancellationTokenSource(ReadMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
-        await host.ActAsync(loop => loop.Node.AskToRead(loop.Now, number, loop), cancellationToken);
+        var requestId = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        using var limit = new CancellationTokenSource(ClusterReloadTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        await host.InvokeAsync(loop => loop.Node.AskToRead(loop.Now, requestId, loop), cancellationToken);
         try
         {
-            for (var revision = kept.Configurations.LastRevision; ; revision = kept.Configurations.LastRevision)
+            for (var revision = records.Configurations.LastRevision; ; revision = records.Configurations.LastRevision)
             {
-                var (files, members) = await host.QueryAsync(static ring => (ring.Node.Configuration.Files, ring.Node.View?.Members.Count), either.Token);
-                if (files.Count(file => file.Request == number) >= Math.Max(files.Count, 1) || members is null) return;
-                await kept.Configurations.WaitAsync(revision, either.Token);
+                var (files, members) = await host.QueryAsync(static ring => (ring.Node.Configuration.Files, ring.Node.View?.Members.Count), linked.Token);
+                if (files.Count(file => file.ReloadRequestId == requestId) >= Math.Max(files.Count, 1) || members is null) return;
+                await records.Configurations.WaitAsync(revision, linked.Token);
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -110,13 +110,13 @@ internal sealed class AdminApi(
 
     public override Task<Proto.WhoAmIResponse> WhoAmI(Proto.WhoAmIRequest request, ServerCallContext context) => Task.FromResult(whoAmI(context, request.Can));
 
-    private async Task ChangeAsync(QuorumChange change, CancellationToken cancellationToken)
+    private async Task ChangeQuorumAsync(QuorumChange change, CancellationToken cancellationToken)
     {
-        var (tag, done) = kept.Changes.Expect();
+        var (tag, done) = records.Changes.Register();
         try
         {
-            await host.ActAsync(loop => loop.Node.ChangeQuorum(loop.Now, change, tag, loop), cancellationToken).OrStopped();
-            var ended = await Task.WhenAny(done, host.Completion).WaitAsync(ChangeMax, time, cancellationToken);
+            await host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, change, tag, loop), cancellationToken).WithStoppedAsRpcError();
+            var ended = await Task.WhenAny(done, host.Completion).WaitAsync(VoteChangeTimeout, time, cancellationToken);
             if (ended != done) throw ApiErrors.Stopped("this node left the cluster before the change was decided. Check the current state on another node.");
             if (await done is { } refused)
                 throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.WithNames(refused)}. Nothing was changed.").ToException();
@@ -126,11 +126,11 @@ internal sealed class AdminApi(
             throw RichError.Of(
                 StatusCode.DeadlineExceeded,
                 "QUORUM_CHANGE_PENDING",
-                $"the change was not decided within {ChangeMax.TotalSeconds} s and may still take effect. Check the current state with: mbr quorum status.").ToException();
+                $"the change was not decided within {VoteChangeTimeout.TotalSeconds} s and may still take effect. Check the current state with: mbr quorum status.").ToException();
         }
         finally
         {
-            kept.Changes.Forget(tag);
+            records.Changes.Unregister(tag);
         }
     }
 }

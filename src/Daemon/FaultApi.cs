@@ -11,14 +11,14 @@ using Proto = Membership.V1;
 namespace Membership.Daemon;
 
 /// <summary>Implements FaultService, which injects faults for tests. Calls are rejected unless the daemon was started with --allow-fault-injection.</summary>
-internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool isAllowed) : Proto.FaultService.FaultServiceBase, IAbility
+internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool isAllowed) : Proto.FaultService.FaultServiceBase, IDaemonModule
 {
-    void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
     public override async Task<Proto.SetFaultsResponse> SetFaults(Proto.SetFaultsRequest request, ServerCallContext context)
     {
         CheckAllowed();
-        await host.SetFaults([.. request.Faults.Select(Rule)], context.CancellationToken).OrStopped();
+        await host.SetFaults([.. request.Faults.Select(ToFaultRule)], context.CancellationToken).WithStoppedAsRpcError();
         return new Proto.SetFaultsResponse();
     }
 
@@ -27,24 +27,24 @@ internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool
         CheckAllowed();
         var max = (long)RingHost.FreezeMax.TotalMilliseconds;
         if (request.DurationMs < 1 || request.DurationMs > max) throw Invalid($"duration_ms is {request.DurationMs}, but must be 1 to {max}");
-        await host.Freeze(TimeSpan.FromMilliseconds(request.DurationMs), context.CancellationToken).OrStopped();
+        await host.Freeze(TimeSpan.FromMilliseconds(request.DurationMs), context.CancellationToken).WithStoppedAsRpcError();
         return new Proto.FreezeResponse();
     }
 
-    private FaultRule Rule(Proto.Fault fault, int index)
+    private FaultRule ToFaultRule(Proto.Fault fault, int index)
     {
         var configuration = current.Value;
         NodeId? peer = null;
         if (fault.Peer != 0)
         {
             peer = fault.Peer <= ushort.MaxValue ? new NodeId((ushort)fault.Peer) : default;
-            if (!configuration.Table.TryPosition(peer.Value, out _)) throw Invalid($"faults[{index}].peer is {fault.Peer}, but must be a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) or 0 for all nodes");
+            if (!configuration.Table.TryGetPosition(peer.Value, out _)) throw Invalid($"faults[{index}].peer is {fault.Peer}, but must be a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) or 0 for all nodes");
         }
         LinkId? link = null;
         var last = (char)('A' + configuration.Nodes[0].Links.Count - 1);
         if (fault.Link.Length > 0)
         {
-            if (fault.Link.Length != 1 || fault.Link[0] < 'A' || fault.Link[0] > last) throw Invalid($"faults[{index}].link is {Printable.Value(fault.Link)}, but must be A to {last}, or empty for all links");
+            if (fault.Link.Length != 1 || fault.Link[0] < 'A' || fault.Link[0] > last) throw Invalid($"faults[{index}].link is {Printable.Quote(fault.Link)}, but must be A to {last}, or empty for all links");
             link = new LinkId((byte)(fault.Link[0] - 'A'));
         }
         if (!(fault.Loss is >= 0 and <= 1)) throw Invalid($"faults[{index}].loss is {fault.Loss}, but must be 0 to 1");
@@ -63,5 +63,5 @@ internal sealed class FaultApi(RingHost host, CurrentConfiguration current, bool
         if (!isAllowed) throw RichError.Of(StatusCode.Unimplemented, "FAULTS_NOT_ALLOWED", "fault injection is disabled on this daemon: start it with --allow-fault-injection, on test clusters only").ToException();
     }
 
-    private static RpcException Invalid(string why) => ApiErrors.Invalid("FAULT_RULE", why);
+    private static RpcException Invalid(string reason) => ApiErrors.Invalid("FAULT_RULE", reason);
 }

@@ -21,17 +21,17 @@ try
     if (line.Witness) return line.CheckConfig ? WitnessProcess.Check(line, Console.Out) : await WitnessProcess.RunAsync(line);
     return line.CheckConfig ? await ConfigurationCheck.RunAsync(line, Console.Out, Console.Error) : await DaemonProcess.RunAsync(line);
 }
-catch (StartException refused)
+catch (StartException startError)
 {
-    Console.Error.WriteLine(refused.Message);
+    Console.Error.WriteLine(startError.Message);
     // `systemctl status` shows this text in its first lines, even when the log is not available.
-    ServiceManager.OfThisProcess(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
-        .Status($"failed to start: {refused.Message.Split('\n')[0]}");
-    return refused.ExitCode;
+    ServiceManager.FromEnvironment(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
+        .NotifyStatus($"failed to start: {startError.Message.Split('\n')[0]}");
+    return startError.ExitCode;
 }
-catch (Exception mistake)
+catch (Exception exception)
 {
     // No lower layer handled this exception. Print it so that it can be reported, and exit.
-    Console.Error.WriteLine($"membershipd: stopped by an internal error; please report it:\n{mistake}");
+    Console.Error.WriteLine($"membershipd: stopped by an internal error; please report it:\n{exception}");
     return ExitCode.Internal;
 }

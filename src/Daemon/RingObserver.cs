@@ -17,57 +17,57 @@ namespace Membership.Daemon;
 
 /// <summary>Routes the node's events to the components that store or act on them: the delivery log, view history, receipts, node states, log and feeds. Called on the ring thread.</summary>
 internal sealed class RingObserver(
-    NodeId self, ulong boot, RingRecords kept, Action<RingEvent> logLine, WitnessFeed? witness = null, ResourceFeed? resources = null, LockFeed? locks = null, ConfigurationFeed? configuration = null,
-    ProblemBook? problems = null) : IRingObserver
+    NodeId self, ulong incarnation, RingRecords records, Action<RingEvent> logLine, WitnessFeed? witness = null, ResourceFeed? resources = null, LockEventRouter? locks = null, ConfigurationSignals? configuration = null,
+    ProblemRegistry? problems = null) : IRingObserver
 {
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
-    public RingMetrics Metrics { get; } = new(self, () => resources?.KeeperAnswers);
+    public RingMetrics Metrics { get; } = new(self, () => resources?.IsKeeperResponding);
 
-    private readonly List<ulong> _done = [];   // completed operations whose callers have not been notified yet
-    private readonly TurnWakes _wakes = new();
+    private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
+    private readonly WakeupBatch _wakeups = new();
     private Instant _now;
     private long _time;   // _now expressed as CLOCK_MONOTONIC nanoseconds
     private bool _viewInstalled;
-    private bool _verdictChanged;
+    private bool _quorumChanged;
     private bool _configurationChanged;
-    private FailoverState? _resources;   // the latest resource state, if it has not been published yet
+    private FailoverState? _unpublishedResources;   // the latest resource state, if it has not been published yet
 
     public void SetTime(Instant now, long time) => (_now, _time) = (now, time);
 
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        kept.Deliveries.Append(delivery, payload, _time);
-        var isOwn = delivery.Sender == self && delivery.SenderBoot == boot;
-        if (isOwn) kept.Receipts.Delivered(delivery, _time);
-        Metrics.Delivered(delivery, isOwn, _now);
+        records.Deliveries.Append(delivery, payload, _time);
+        var isOwn = delivery.Sender == self && delivery.SenderIncarnation == incarnation;
+        if (isOwn) records.Receipts.OnDelivered(delivery, _time);
+        Metrics.RecordDelivered(delivery, isOwn, _now);
     }
 
-    public void Accepted(ulong counter) => Metrics.Accepted(counter, _now);
+    public void OnMessageAccepted(ulong counter) => Metrics.RecordAccepted(counter, _now);
 
-    public void TokenVisited(TimeSpan duration, TotemCounters counters) => Metrics.TokenVisit(duration, counters.Rotations, counters.RotationNanoseconds);
+    public void OnTokenVisited(TimeSpan duration, TotemCounters counters) => Metrics.RecordTokenVisit(duration, counters.Rotations, counters.RotationNanoseconds);
 
-    public void InputTook(string input, TimeSpan processor, Instant now) => Metrics.Inputs.Add(input, processor, now);
+    public void OnInputMeasured(string input, TimeSpan cpuTime, Instant now) => Metrics.Inputs.Add(input, cpuTime, now);
 
     public void InstallView(View view)
     {
-        var installed = kept.Views.Add(view, kept.Deliveries.NextPosition, _time);
-        kept.Deliveries.AppendView(installed.Revision, _time);
-        if (!view.Transitional) kept.States.ViewInstalled(view, _now);
+        var installed = records.Views.Add(view, records.Deliveries.NextPosition, _time);
+        records.Deliveries.AppendView(installed.Revision, _time);
+        if (!view.Transitional) records.States.OnViewInstalled(view, _now);
         witness?.InstallView(view);
-        if (!view.Transitional) resources?.Words?.Forget([.. view.Members.Select(static member => member.Node)]);
-        if (!view.Transitional) problems?.MembersAre([.. view.Members.Select(static member => member.Node)]);
-        configuration?.Changed();
+        if (!view.Transitional) resources?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
+        if (!view.Transitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
+        configuration?.NotifyChanged();
         _viewInstalled = true;
-        Metrics.ViewInstalled(view, _now);
+        Metrics.RecordViewInstalled(view, _now);
         logLine(new RingEvent.View(view, _now));
     }
 
     public void QuorumChanged(QuorumState state)
     {
-        kept.Verdicts.Add(state, _time, _time - _now.Nanoseconds);
-        _verdictChanged = true;
+        records.QuorumStates.Add(state, _time, _time - _now.Nanoseconds);
+        _quorumChanged = true;
         witness?.QuorumChanged(state);
-        problems?.Changed();
+        problems?.NotifyChanged();
         logLine(new RingEvent.Quorum(state, _now));
     }
 
@@ -75,112 +75,112 @@ internal sealed class RingObserver(
 
     public void ConfigurationChanged(ClusterConfigurationState state)
     {
-        kept.Configurations.Add(state);
+        records.Configurations.Add(state);
         _configurationChanged = true;
-        configuration?.Changed();
+        configuration?.NotifyChanged();
     }
 
-    public void ReadFile() => configuration?.AskToRead();
+    public void ReloadRequested() => configuration?.RequestReload();
 
-    public void QuorumChangeDone(ulong tag, string? error) => kept.Changes.Done(tag, error);
+    public void QuorumChangeDone(ulong tag, string? error) => records.Changes.Complete(tag, error);
 
     public void GroupChanged(GroupChange change)
     {
-        kept.Groups.Changed(change, _time);
-        Metrics.GroupChanged(change);
+        records.Groups.OnMembershipChanged(change, _time);
+        Metrics.RecordGroupChange(change);
     }
 
     public void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        kept.Groups.Message(message, payload, _time);
-        var isOwn = message.Order.Sender == self && message.Order.SenderBoot == boot;
-        if (isOwn) kept.Receipts.Delivered(message.Order, _time);
-        Metrics.Delivered(message.Order, isOwn, _now);
+        records.Groups.OnMessage(message, payload, _time);
+        var isOwn = message.Order.Sender == self && message.Order.SenderIncarnation == incarnation;
+        if (isOwn) records.Receipts.OnDelivered(message.Order, _time);
+        Metrics.RecordDelivered(message.Order, isOwn, _now);
     }
 
-    public void GroupDropped(ulong counter) => kept.Receipts.DroppedHere(counter, _time);
+    public void GroupDropped(ulong counter) => records.Receipts.OnDropped(counter, _time);
 
-    public void Failed(ulong counter) => kept.Receipts.Failed(counter, _time);
+    public void MessageFailed(ulong counter) => records.Receipts.OnNeverOrdered(counter, _time);
 
-    public void EraBegan(ulong era) => witness?.EraBegan(era);
+    public void EraBegan(ulong era) => witness?.OnEraStarted(era);
 
     public void ResourcesChanged(FailoverState state)
     {
-        _resources = state;
-        problems?.Changed();
-        if (state.IsPrimary) resources?.Words?.Keep(state.Confirmed);
-        resources?.Know(state);
-        Metrics.Resources.Changed(state, _now);
+        _unpublishedResources = state;
+        problems?.NotifyChanged();
+        if (state.IsPrimary) resources?.ConfirmedDown?.Save(state.Confirmed);
+        resources?.AnnounceAddressesIfNewEra(state);
+        Metrics.Resources.OnStateChanged(state, _now);
     }
 
     public void StartResource(ResourceSpec spec, ulong hold) => resources?.Start(spec, hold);
 
     public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.Stop(name, hold, within);
 
-    public void Power(PowerOrder order) => resources?.Switch(order);
+    public void RunFencingAction(PowerOrder order) => resources?.EnqueueFenceTask(order);
 
-    public void KeeperKnown() => resources?.Extend();
+    public void KeeperKnown() => resources?.StartExtendingLease();
 
     public void LeaseRenewed(Instant until) => resources?.LeaseRenewed(until.Nanoseconds + _time - _now.Nanoseconds);
 
-    public void LockNews(in LockNews news) => locks?.Tell(news, _wakes);
+    public void OnLockEvent(in LockEvent lockEvent) => locks?.Notify(lockEvent, _wakeups);
 
-    public void Reported(NodeId from, ReadOnlySpan<byte> report) => problems?.Told(from, report.ToArray());
+    public void ReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
 
-    public void OperationDone(ulong number) => _done.Add(number);
+    public void OperationDone(ulong number) => _completedOperations.Add(number);
 
-    public void Fact(NodeFact fact)
+    public void LogEvent(NodeLogEvent nodeEvent)
     {
-        if (fact is NodeFact.Peer peer) kept.States.PeerChanged(peer.Node, peer.State, peer.Reason, _now);
-        else if (fact is NodeFact.Incompatible other) kept.States.Refused(other.Node);
-        if (fact is NodeFact.Peer or NodeFact.Link or NodeFact.Incompatible) problems?.Changed();
-        Metrics.Fact(fact, _now);
-        logLine(new RingEvent.OfNode(fact, _now));
+        if (nodeEvent is NodeLogEvent.Peer peer) records.States.OnPeerChanged(peer.Node, peer.State, peer.Reason, _now);
+        else if (nodeEvent is NodeLogEvent.Incompatible other) records.States.OnIncompatible(other.Node);
+        if (nodeEvent is NodeLogEvent.Peer or NodeLogEvent.Link or NodeLogEvent.Incompatible) problems?.NotifyChanged();
+        Metrics.RecordNodeEvent(nodeEvent, _now);
+        logLine(new RingEvent.FromNode(nodeEvent, _now));
     }
 
-    public void HostFact(RingHostFact fact) => logLine(new RingEvent.OfHost(fact, _now));
+    public void OnHostEvent(RingHostEvent hostEvent) => logLine(new RingEvent.FromHost(hostEvent, _now));
 
-    public void BatchEnd()
+    public void OnBatchEnd()
     {
-        kept.Receipts.Now = _time;
-        kept.Groups.BatchEnd(_wakes);     // before the receipts, so that a session woken for a receipt also sees its events
-        kept.Receipts.BatchEnd(_wakes);
-        kept.Deliveries.Publish();
-        if (_viewInstalled) kept.Views.Publish();
-        if (_verdictChanged) kept.Verdicts.Publish();
-        if (_configurationChanged) kept.Configurations.Publish();
-        (_viewInstalled, _verdictChanged, _configurationChanged) = (false, false, false);
-        TellResources();
-        _wakes.Run();
+        records.Receipts.Now = _time;
+        records.Groups.OnBatchEnd(_wakeups);     // before the receipts, so that a session woken for a receipt also sees its events
+        records.Receipts.OnBatchEnd(_wakeups);
+        records.Deliveries.Publish();
+        if (_viewInstalled) records.Views.Publish();
+        if (_quorumChanged) records.QuorumStates.Publish();
+        if (_configurationChanged) records.Configurations.Publish();
+        (_viewInstalled, _quorumChanged, _configurationChanged) = (false, false, false);
+        PublishResources();
+        _wakeups.Flush();
     }
 
     /// <summary>Publishes the resource state, then completes the finished operations. In this order, a caller whose operation has completed always sees its effect.</summary>
-    private void TellResources()
+    private void PublishResources()
     {
         if (resources is null) return;
-        if (_resources is { } state)
+        if (_unpublishedResources is { } state)
         {
             resources.States.Add(state, _time);
             resources.States.Publish();
-            _resources = null;
+            _unpublishedResources = null;
         }
 
-        foreach (var number in _done) resources.Operations.Done(number, null);
-        _done.Clear();
+        foreach (var number in _completedOperations) resources.Operations.Complete(number, null);
+        _completedOperations.Clear();
     }
 
-    public TimeSpan StandBack(TimeSpan max)
+    public TimeSpan GetBackpressurePause(TimeSpan max)
     {
-        var time = max * Math.Max(kept.Groups.Pressure(_now), kept.Deliveries.Pace.Pressure(_now));
-        Metrics.StoodBack(time);
+        var time = max * Math.Max(records.Groups.ComputeBackpressure(_now), records.Deliveries.Backpressure.ComputePressure(_now));
+        Metrics.RecordBackpressurePause(time);
         return time;
     }
 
     public void Left()
     {
-        kept.Receipts.Left(_time);
-        BatchEnd();
-        kept.Deliveries.End();
-        kept.Groups.End();
+        records.Receipts.OnNodeLeft(_time);
+        OnBatchEnd();
+        records.Deliveries.End();
+        records.Groups.End();
     }
 }

@@ -6,10 +6,10 @@ namespace Membership.Dlm;
 public interface ILockEffects
 {
     /// <summary>Submits an operation on the lock table to the total order. Returns its sequence number, or 0 if too many operations are in flight.</summary>
-    ulong SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits = WhoWaits.Anybody);
+    ulong SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits = LatencyHint.AnyMemberWaits);
 
     /// <summary>Delivers a lock event to a session of this node.</summary>
-    void LockNews(in LockNews news);
+    void OnLockEvent(in LockEvent lockEvent);
 
     /// <summary>Reports, for the event history, that the locks of a failed daemon's clients were released.</summary>
     void LocksFreed(FreedLocks freed)

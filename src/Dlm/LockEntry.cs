@@ -4,16 +4,16 @@ namespace Membership.Dlm;
 
 /// <summary>The cluster-wide id of a client's lock session.</summary>
 /// <param name="Node">The node whose daemon the client is connected to.</param>
-/// <param name="Boot">The daemon's incarnation. A restarted daemon does not know the sessions of its predecessor.</param>
+/// <param name="Incarnation">The daemon's incarnation. A restarted daemon does not know the sessions of its predecessor.</param>
 /// <param name="Number">The session's number within that daemon.</param>
-public readonly record struct SessionId(NodeId Node, ulong Boot, uint Number);
+public readonly record struct SessionId(NodeId Node, ulong Incarnation, uint Number);
 
 /// <summary>A session in the lock table, with all the locks that it holds or waits for.</summary>
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
-    private readonly Dictionary<ulong, FurtherLocks> _furtherLocks = [];   // only for work units with more than one lock
-    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _before;   // the state at the start of the snapshot with this number
+    private readonly Dictionary<ulong, AdditionalLocks> _additionalLocks = [];   // only for work units with more than one lock
+    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _snapshotState;   // the state at the start of the snapshot with this number
 
     /// <summary>The session's id. It changes when the client migrates to another node.</summary>
     public SessionId Id { get; set; } = id;
@@ -31,48 +31,48 @@ internal sealed class LockOwner(SessionId id)
     public bool HasEnded { get; set; }
 
     /// <summary>True if the client closed the session itself, so its lock values are not in doubt.</summary>
-    public bool IsInOrder { get; set; }
+    public bool IsClosedCleanly { get; set; }
 
     /// <summary>Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the snapshot and then replays later operations.</summary>
-    public void Remember(int copy)
+    public void SaveForSnapshot(int snapshot)
     {
-        if (_before.Copy != copy) _before = In(copy);
+        if (_snapshotState.Copy != snapshot) _snapshotState = StateInSnapshot(snapshot);
     }
 
     /// <summary>Returns the session's state at the start of the given snapshot, which must be the latest one.</summary>
-    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) In(int copy) => _before.Copy == copy ? _before : (copy, Id, IsRevoked, HasEnded);
+    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) StateInSnapshot(int snapshot) => _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
 
     public void Add(LockEntry entry)
     {
         _locks[entry.Request] = entry;
-        if (entry.FirstOfWork == 0) return;
-        if (!_furtherLocks.TryGetValue(entry.FirstOfWork, out var further)) _furtherLocks[entry.FirstOfWork] = further = new FurtherLocks();
-        further.Add(entry);
+        if (entry.FirstRequestOfWorkUnit == 0) return;
+        if (!_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) _additionalLocks[entry.FirstRequestOfWorkUnit] = additional = new AdditionalLocks();
+        additional.Add(entry);
     }
 
     public void Remove(LockEntry entry)
     {
         _locks.Remove(entry.Request);
-        if (entry.FirstOfWork == 0 || !_furtherLocks.TryGetValue(entry.FirstOfWork, out var further)) return;
-        further.Remove(entry);
-        if (further.Count == 0) _furtherLocks.Remove(entry.FirstOfWork);
+        if (entry.FirstRequestOfWorkUnit == 0 || !_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) return;
+        additional.Remove(entry);
+        if (additional.Count == 0) _additionalLocks.Remove(entry.FirstRequestOfWorkUnit);
     }
 
     /// <summary>Returns the locks of a work unit other than its first, or null if there are none.</summary>
-    /// <param name="work">The work unit's id; see <see cref="LockEntry.Work"/>.</param>
-    public FurtherLocks? FurtherLocksOf(ulong work) => _furtherLocks.GetValueOrDefault(work);
+    /// <param name="workUnit">The work unit's id; see <see cref="LockEntry.WorkUnit"/>.</param>
+    public AdditionalLocks? AdditionalLocksOf(ulong workUnit) => _additionalLocks.GetValueOrDefault(workUnit);
 
     /// <summary>Returns all locks of a work unit, oldest first.</summary>
-    public IEnumerable<LockEntry> LocksOf(ulong work)
+    public IEnumerable<LockEntry> LocksOf(ulong workUnit)
     {
-        if (_locks.TryGetValue(work, out var first)) yield return first;
-        if (FurtherLocksOf(work) is not { } further) yield break;
-        foreach (var entry in further.All) yield return entry;
+        if (_locks.TryGetValue(workUnit, out var first)) yield return first;
+        if (AdditionalLocksOf(workUnit) is not { } additional) yield break;
+        foreach (var entry in additional.All) yield return entry;
     }
 }
 
 /// <summary>The locks of a work unit other than its first, in arrival order. Removal takes amortized constant time.</summary>
-internal sealed class FurtherLocks
+internal sealed class AdditionalLocks
 {
     private readonly List<LockEntry?> _entries = [];   // null marks a removed entry
 
@@ -82,17 +82,17 @@ internal sealed class FurtherLocks
 
     public void Add(LockEntry entry)
     {
-        entry.Turn = _entries.Count;
+        entry.IndexInWorkUnit = _entries.Count;
         _entries.Add(entry);
         Count++;
     }
 
     public void Remove(LockEntry entry)
     {
-        _entries[entry.Turn] = null;
+        _entries[entry.IndexInWorkUnit] = null;
         if (--Count >= _entries.Count / 2) return;
         _entries.RemoveAll(static one => one is null);
-        for (var turn = 0; turn < _entries.Count; turn++) _entries[turn]!.Turn = turn;   // the nulls were just removed
+        for (var index = 0; index < _entries.Count; index++) _entries[index]!.IndexInWorkUnit = index;   // the nulls were just removed
     }
 }
 
@@ -107,16 +107,16 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     public ulong Request { get; } = request;
 
     /// <summary>The request number of the first lock of this entry's work unit; 0 if this entry is the first.</summary>
-    public ulong FirstOfWork { get; init; }
+    public ulong FirstRequestOfWorkUnit { get; init; }
 
     /// <summary>The id of the work unit that this entry belongs to. A work unit is a client task that can finish only after it has acquired all its locks. Work units are the nodes of the wait-for graph.</summary>
-    public ulong Work => FirstOfWork > 0 ? FirstOfWork : Request;
+    public ulong WorkUnit => FirstRequestOfWorkUnit > 0 ? FirstRequestOfWorkUnit : Request;
 
     /// <summary>True if this is the first of several locks of its work unit and has not been granted yet.</summary>
-    public bool IsAwaitedFirst => this is { Held: null, FirstOfWork: 0 } && Owner.FurtherLocksOf(Request) is not null;
+    public bool IsWaitingFirstLock => this is { Held: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(Request) is not null;
 
-    /// <summary>The entry's index in the <see cref="FurtherLocks"/> of its work unit.</summary>
-    public int Turn { get; set; }
+    /// <summary>The entry's index in the <see cref="AdditionalLocks"/> of its work unit.</summary>
+    public int IndexInWorkUnit { get; set; }
 
     /// <summary>The fencing token of the entry's latest grant in a mode that has tokens; 0 if there was none.</summary>
     public ulong Token { get; set; }
@@ -137,11 +137,11 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     public ushort Slots { get; set; } = 1;
 
     /// <summary>True if the client may cache the lock while not using it. When another session wants it, the client releases it or reports that it is in use.</summary>
-    public bool Keeps { get; set; }
+    public bool IsCached { get; set; }
 
     /// <summary>True for a try-lock, which waits only until it is known whether the lock is free.</summary>
-    public bool IsTrying { get; init; }
+    public bool IsTryLock { get; init; }
 
     /// <summary>True if the holder has been notified of a waiter. This is not replicated state, so the notification is repeated when the holder's node reloads the table.</summary>
-    public bool IsAsked { get; set; }
+    public bool IsNotifiedOfWaiter { get; set; }
 }

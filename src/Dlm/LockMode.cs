@@ -26,26 +26,26 @@ public enum LockMode : byte
 public static class LockModes
 {
     /// <summary>The compatibility matrix: for each mode, a bit mask of the modes that may be held at the same time.</summary>
-    private static ReadOnlySpan<byte> Beside => [0b111111, 0b011111, 0b000111, 0b001011, 0b000011, 0b000001];
+    private static ReadOnlySpan<byte> CompatibilityMasks => [0b111111, 0b011111, 0b000111, 0b001011, 0b000011, 0b000001];
 
     /// <summary>Returns true if two sessions may hold these modes at the same time.</summary>
-    public static bool GoTogether(LockMode one, LockMode other) => (Beside[(int)one] >> (int)other & 1) != 0;
+    public static bool AreCompatible(LockMode one, LockMode other) => (CompatibilityMasks[(int)one] >> (int)other & 1) != 0;
 
     /// <summary>Returns the bit mask for one mode. Combine masks with <c>|</c>.</summary>
-    internal static int Set(LockMode mode) => 1 << (int)mode;
+    internal static int ToMask(LockMode mode) => 1 << (int)mode;
 
     /// <summary>Returns true if the mode is compatible with every mode in the bit mask.</summary>
-    internal static bool GoesWithAll(LockMode mode, int set) => (set & ~Beside[(int)mode]) == 0;
+    internal static bool IsCompatibleWithAll(LockMode mode, int mask) => (mask & ~CompatibilityMasks[(int)mode]) == 0;
 
     /// <summary>Returns true if <paramref name="mode"/> is compatible with every mode that <paramref name="held"/> is compatible with.</summary>
-    internal static bool IsWithin(LockMode mode, LockMode held) => (Beside[(int)held] & ~Beside[(int)mode]) == 0;
+    internal static bool IsNoStrongerThan(LockMode mode, LockMode held) => (CompatibilityMasks[(int)held] & ~CompatibilityMasks[(int)mode]) == 0;
 
     /// <summary>
     /// Returns true for ConcurrentWrite and stronger modes, whose grants carry fencing tokens. Any two modes that are compatible with such a mode are compatible with each other.
     /// So while a member holds it, a compatible grant cannot conflict with an unknown holder outside the view.
     /// </summary>
-    public static bool KeepsOut(LockMode mode) => mode >= LockMode.ConcurrentWrite;
+    public static bool HasFencingToken(LockMode mode) => mode >= LockMode.ConcurrentWrite;
 
     /// <summary>Returns the mode that a holder may rely on during a conversion: the strongest one that both the held and the requested mode cover.</summary>
-    public static LockMode Common(LockMode held, LockMode wanted) => IsWithin(held, wanted) ? held : IsWithin(wanted, held) ? wanted : LockMode.ConcurrentRead;
+    public static LockMode ModeDuringConversion(LockMode held, LockMode wanted) => IsNoStrongerThan(held, wanted) ? held : IsNoStrongerThan(wanted, held) ? wanted : LockMode.ConcurrentRead;
 }

@@ -9,45 +9,45 @@ public sealed partial class LockNode
     /// <summary>The local state of one client session.</summary>
     private sealed class Session
     {
-        public Dictionary<ulong, Local> Locks { get; } = [];
+        public Dictionary<ulong, LocalLock> Locks { get; } = [];
 
         /// <summary>Requests that were still waiting when the session migrated from another node. The client sends them again.</summary>
-        public HashSet<ulong> Inherited { get; } = [];
+        public HashSet<ulong> InheritedRequests { get; } = [];
 
         /// <summary>The time at which the session ends unless the client renews it.</summary>
-        public Instant SilentAt { get; set; }
+        public Instant ExpiresAt { get; set; }
 
         /// <summary>The latest time at which the client can still be using its locks, given all leases issued to it by any daemon and allowing for clock drift.</summary>
-        public Instant ActsUntil { get; set; }
+        public Instant MayUseLocksUntil { get; set; }
 
         /// <summary>True if the session has lost all its locks. It is retained until the client has certainly stopped using them.</summary>
-        public bool IsOver { get; set; }
+        public bool HasLostLocks { get; set; }
 
         /// <summary>True if an operator revoked the session. Its lease is no longer renewed.</summary>
         public bool IsRevoked { get; set; }
 
         /// <summary>The number of the pending operation by which this session takes over from a session of another node; 0 if there is none or it has completed.</summary>
-        public ulong Resumes { get; set; }
+        public ulong ResumeOperation { get; set; }
 
-        public bool HoldsSomething => Locks.Values.Any(static local => local.Held is not null);
+        public bool HoldsAnyLock => Locks.Values.Any(static local => local.Held is not null);
 
         /// <summary>Records that the client was given a lease until the given time, and adds the clock drift margin.</summary>
-        public void ActsFor(Instant now, Instant until)
+        public void RecordLease(Instant now, Instant until)
         {
-            var end = until > now ? until + ((until - now) / QuorumOptions.ClockMargin) : now;
-            if (end > ActsUntil) ActsUntil = end;
+            var end = until > now ? until + ((until - now) / QuorumOptions.ClockDriftDivisor) : now;
+            if (end > MayUseLocksUntil) MayUseLocksUntil = end;
         }
     }
 
     /// <summary>The state of one lock as the client knows it.</summary>
     /// <param name="Held">The mode that was reported to the client as granted; null if none.</param>
-    /// <param name="Asked">The client's unanswered request, if any.</param>
-    /// <param name="Number">The number of the operation that carries that request.</param>
-    private sealed record Local(LockMode? Held, LockOperation? Asked = null, ulong Number = 0)
+    /// <param name="PendingRequest">The client's unanswered request, if any.</param>
+    /// <param name="OperationNumber">The number of the operation that carries that request.</param>
+    private sealed record LocalLock(LockMode? Held, LockOperation? PendingRequest = null, ulong OperationNumber = 0)
     {
-        private static readonly Local[] Shared = [.. Enum.GetValues<LockMode>().Select(static mode => new Local(mode))];
+        private static readonly LocalLock[] Shared = [.. Enum.GetValues<LockMode>().Select(static mode => new LocalLock(mode))];
 
         /// <summary>Returns the shared instance for a lock that is held with no pending request. There can be a million such locks, so each mode has one instance.</summary>
-        public static Local Holding(LockMode mode) => Shared[(int)mode];
+        public static LocalLock Holding(LockMode mode) => Shared[(int)mode];
     }
 }

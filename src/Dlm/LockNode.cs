@@ -17,38 +17,38 @@ public sealed partial class LockNode : ILargeTable
     public const int LocksMax = 2_000_000;
 
     /// <summary>The maximum number of holders and waiters of one lock: enough for every client on 64 nodes.</summary>
-    public const int PlacesMax = 262_144;
+    public const int EntriesPerLockMax = 262_144;
 
     /// <summary>The number of waiters in the cluster above which a work unit cannot request an additional lock. This bounds the deadlock detection that every node must run.</summary>
-    public const int WaitsMax = 500_000;
+    public const int WaitersMax = 500_000;
 
     private const int SweepsMax = 8;
 
     private readonly NodeId _self;
-    private readonly ulong _boot;
+    private readonly ulong _incarnation;
     private readonly IReplicatedTable _resources;
     private readonly SortedDictionary<uint, Session> _sessions = [];
-    private readonly Queue<LockOperation> _unsaid = new();   // operations that must not be dropped, queued while too many are in flight
+    private readonly Queue<LockOperation> _backlog = new();   // operations that must not be dropped, queued while too many are in flight
     private LockTable _table = new();
     private LockTable? _incoming;   // the snapshot being received
     private uint _lastSession;
-    private Instant _othersEnd;
+    private Instant _remoteLeasesExpireAt;
     private bool _isSuspended;
     private bool _wasInterrupted;
-    private bool _compares;
+    private bool _needsReconciliation;
     private bool _isSweeper;     // this member submits the Sweep operations for the view
-    private int _sweeps;         // Sweep operations in flight
+    private int _sweepsInFlight;         // Sweep operations in flight
 
     /// <param name="self">The id of the local node.</param>
-    /// <param name="boot">The short incarnation id of this daemon run.</param>
+    /// <param name="incarnation">The short incarnation id of this daemon run.</param>
     /// <param name="resources">The resource table, which knows the absent nodes that an operator has confirmed as down.</param>
-    public LockNode(NodeId self, ulong boot, IReplicatedTable resources) => (_self, _boot, _resources) = (self, boot, resources);
+    public LockNode(NodeId self, ulong incarnation, IReplicatedTable resources) => (_self, _incarnation, _resources) = (self, incarnation, resources);
 
     /// <summary>
     /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the table lists for this node's sessions,
     /// including grants and releases that the sessions have not yet been told of. Inside a primary view the sessions still own those locks.
     /// </summary>
-    public bool IsLeaseOver
+    public bool IsLeaseExpired
     {
         get;
         set
@@ -62,22 +62,22 @@ public sealed partial class LockNode : ILargeTable
     public int OperationBytesMax { get; init; } = int.MaxValue;
 
     /// <summary>True if any session of this node holds a lock.</summary>
-    public bool HoldsSomething { get; private set; }
+    public bool HoldsAnyLock { get; private set; }
 
     /// <summary>True if this node is in a primary view and has the current lock table.</summary>
     public bool IsLive { get; private set; }
 
     /// <summary>True if all earlier leases have expired. No node outside the view can hold a lock, so any free lock may be granted.</summary>
-    public bool IsClear => IsLive && _table.IsClear;
+    public bool EarlierLeasesExpired => IsLive && _table.EarlierLeasesExpired;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>All holders and waiters, ordered by lock name.</summary>
-    public IEnumerable<LockLine> Lines => _table.Queues.SelectMany(static queue => LinesOf(queue));
+    public IEnumerable<LockEntryState> Entries => _table.Queues.SelectMany(static queue => EntriesOf(queue));
 
     /// <summary>Lazily enumerates the locks whose names sort after the given one, in ascending order.</summary>
-    public IEnumerable<LockState> After(string name) => _table.After(name).Select(StateOf);
+    public IEnumerable<LockState> LocksAfter(string name) => _table.QueuesAfter(name).Select(StateOf);
 
     /// <summary>Returns the state of a lock, or null if it has no holders or waiters.</summary>
     public LockState? Find(string name) => _table.Find(name) is { } queue ? StateOf(queue) : null;
@@ -97,7 +97,7 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>Returns the cluster-wide id of a local session.</summary>
-    public SessionId IdOf(uint session) => new(_self, _boot, session);
+    public SessionId IdOf(uint session) => new(_self, _incarnation, session);
 
     /// <summary>Returns the number of locks that a session holds or has requested. For a local session this includes requests that are not ordered yet.</summary>
     public int CountOf(SessionId id) => id == IdOf(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
@@ -109,70 +109,70 @@ public sealed partial class LockNode : ILargeTable
     /// <param name="lease">The duration of a new lease.</param>
     public Instant? Extend(uint session, Instant now, Instant holdsUntil, TimeSpan lease)
     {
-        if (!_sessions.TryGetValue(session, out var found) || found.IsRevoked || found.IsOver) return null;
-        if (found.Resumes > 0) return now;   // the session is still migrating, and its locks are not known yet
-        found.ActsFor(now, holdsUntil);
+        if (!_sessions.TryGetValue(session, out var found) || found.IsRevoked || found.HasLostLocks) return null;
+        if (found.ResumeOperation > 0) return now;   // the session is still migrating, and its locks are not known yet
+        found.RecordLease(now, holdsUntil);
         var end = holdsUntil > now + lease ? holdsUntil : now + lease;
 
         // Apply the drift margin to the whole remaining time, which exceeds one lease if the duration was just shortened. Never move the expiry back, because the client may rely on an earlier response.
-        var silentAt = end + ((end - now) / QuorumOptions.ClockMargin);
-        if (silentAt > found.SilentAt) found.SilentAt = silentAt;
-        if (found.SilentAt < NextDeadline) NextDeadline = found.SilentAt;
+        var expiresAt = end + ((end - now) / QuorumOptions.ClockDriftDivisor);
+        if (expiresAt > found.ExpiresAt) found.ExpiresAt = expiresAt;
+        if (found.ExpiresAt < NextDeadline) NextDeadline = found.ExpiresAt;
         return holdsUntil;
     }
 
     /// <summary>
-    /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks and then <see cref="LockNewsKind.Resumed"/>,
+    /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks and then <see cref="LockEventKind.Resumed"/>,
     /// and must not send requests or use its locks before that. Returns false if too many operations are in flight.
     /// </summary>
     public bool Resume(uint session, SessionId former, ILockEffects effects)
     {
         if (Find(session) is not { Locks.Count: 0 } found) return true;   // either the client is notified that the session has ended, or the request is invalid
-        found.Resumes = Submit(new LockOperation.Resume(session, former), effects);
-        if (found.Resumes > 0) found.SilentAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
-        return found.Resumes > 0;
+        found.ResumeOperation = Submit(new LockOperation.Resume(session, former), effects);
+        if (found.ResumeOperation > 0) found.ExpiresAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
+        return found.ResumeOperation > 0;
     }
 
     /// <summary>Cancels the requests that were still waiting when the session migrated to this node. Returns their request numbers.</summary>
-    public IReadOnlyList<ulong> ForgetAskedElsewhere(uint session, ILockEffects effects)
+    public IReadOnlyList<ulong> CancelInheritedRequests(uint session, ILockEffects effects)
     {
         if (Find(session) is not { } found) return [];
-        ulong[] asked = [.. found.Inherited];
-        found.Inherited.Clear();
-        foreach (var request in asked) Release(session, request, effects);
-        return asked;
+        ulong[] requested = [.. found.InheritedRequests];
+        found.InheritedRequests.Clear();
+        foreach (var request in requested) Release(session, request, effects);
+        return requested;
     }
 
-    /// <summary>Requests one or more locks at a single log position. The results arrive through <see cref="ILockEffects.LockNews"/>.</summary>
-    public LockAnswer Acquire(uint session, IReadOnlyList<LockOperation.Acquire> asked, ILockEffects effects)
+    /// <summary>Requests one or more locks at a single log position. The results arrive through <see cref="ILockEffects.OnLockEvent"/>.</summary>
+    public LockSubmitResult Acquire(uint session, IReadOnlyList<LockOperation.Acquire> requested, ILockEffects effects)
     {
-        if (Find(session) is not { } found) return LockAnswer.Taken;   // the client is notified that the session has ended
-        if (found.Inherited.Count > 0) asked = [.. asked.Where(one => !found.Inherited.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // inherited requests are still queued or already granted
-        if (asked.Count == 0) return LockAnswer.Taken;
-        if (asked.Any(one => found.Locks.ContainsKey(one.Request))) return LockAnswer.NumberInUse;
-        if (_table.Count + asked.Count > LocksMax) return LockAnswer.TableFull;
-        if (asked.Any(one => _table.Find(one.Name) is { Count: >= PlacesMax })) return LockAnswer.NameFull;
-        if (_table.Waits > WaitsMax && asked.Any(static one => one.FirstOfWork > 0)) return LockAnswer.TooManyWait;
-        if (asked.Count > 1 && new LockOperation.Together(session, asked).ToBytes().Length > OperationBytesMax) return LockAnswer.TooLarge;
-        var number = asked is [var only] ? Submit(only, effects, IsOnlyOurs(_table.Find(only.Name)) ? WhoWaits.Sender : WhoWaits.Anybody) : Submit(new LockOperation.Together(session, asked), effects);
-        if (number == 0) return LockAnswer.TooManyUnderWay;
-        foreach (var one in asked) found.Locks[one.Request] = new Local(null, one, number);
-        return LockAnswer.Taken;
+        if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
+        if (found.InheritedRequests.Count > 0) requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // inherited requests are still queued or already granted
+        if (requested.Count == 0) return LockSubmitResult.Accepted;
+        if (requested.Any(one => found.Locks.ContainsKey(one.Request))) return LockSubmitResult.NumberInUse;
+        if (_table.Count + requested.Count > LocksMax) return LockSubmitResult.TableFull;
+        if (requested.Any(one => _table.Find(one.Name) is { Count: >= EntriesPerLockMax })) return LockSubmitResult.QueueFull;
+        if (_table.WaiterCount > WaitersMax && requested.Any(static one => one.FirstRequestOfWorkUnit > 0)) return LockSubmitResult.TooManyWaiters;
+        if (requested.Count > 1 && new LockOperation.AcquireBatch(session, requested).ToBytes().Length > OperationBytesMax) return LockSubmitResult.TooLarge;
+        var number = requested is [var only] ? Submit(only, effects, IsUncontendedByOtherNodes(_table.Find(only.Name)) ? LatencyHint.SenderWaits : LatencyHint.AnyMemberWaits) : Submit(new LockOperation.AcquireBatch(session, requested), effects);
+        if (number == 0) return LockSubmitResult.TooManyInFlight;
+        foreach (var one in requested) found.Locks[one.Request] = new LocalLock(null, one, number);
+        return LockSubmitResult.Accepted;
     }
 
     /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the old mode cancels a pending conversion.</summary>
-    public LockAnswer Convert(uint session, LockOperation.Convert asked, ILockEffects effects)
+    public LockSubmitResult Convert(uint session, LockOperation.Convert requested, ILockEffects effects)
     {
-        if (Find(session) is not { } found) return LockAnswer.Taken;   // the client is notified that the session has ended
-        if (!found.Locks.TryGetValue(asked.Request, out var local) || local.Held is null) return LockAnswer.NotHeld;
-        if (local.Asked is not null && (_table.Rules == 0 || local.Held != asked.Mode)) return LockAnswer.Converting;
-        return Ask(found, asked.Request, local, asked, effects) ? LockAnswer.Taken : LockAnswer.TooManyUnderWay;
+        if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
+        if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
+        if (local.PendingRequest is not null && (_table.ProtocolVersion == 0 || local.Held != requested.Mode)) return LockSubmitResult.Converting;
+        return SubmitRequest(found, requested.Request, local, requested, effects) ? LockSubmitResult.Accepted : LockSubmitResult.TooManyInFlight;
     }
 
     /// <summary>Reports that a session is using a lock that it may otherwise have been caching.</summary>
     public void Use(uint session, ulong request, ILockEffects effects)
     {
-        if (Find(session)?.Locks.ContainsKey(request) == true) Say(new LockOperation.Use(session, request), effects);
+        if (Find(session)?.Locks.ContainsKey(request) == true) SubmitOrQueue(new LockOperation.Use(session, request), effects);
     }
 
     /// <summary>Stores a lock value for later holders. The session must hold a mode that may write it. Returns false if too many operations are in flight.</summary>
@@ -180,17 +180,17 @@ public sealed partial class LockNode : ILargeTable
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
     /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
-    public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.Rules > 0 ? session.Boot : 0).ToBytes()) > 0;
+    public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion > 0 ? session.Incarnation : 0).ToBytes()) > 0;
 
     /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.Remove(request) != true) return;
-        Say(new LockOperation.Release(session, request), effects, _table.Find(IdOf(session), request) is { Queue.Count: 1 } ? WhoWaits.Nobody : WhoWaits.Anybody);
+        SubmitOrQueue(new LockOperation.Release(session, request), effects, _table.Find(IdOf(session), request) is { Queue.Count: 1 } ? LatencyHint.NoMemberWaits : LatencyHint.AnyMemberWaits);
     }
 
     /// <summary>Returns true if a constant-time check shows that no client of another node holds or waits for this lock.</summary>
-    private bool IsOnlyOurs(LockQueue? queue) => queue is null || (queue.Count == 1 && queue.Holders.First?.Owner.Id.Node == _self);
+    private bool IsUncontendedByOtherNodes(LockQueue? queue) => queue is null || (queue.Count == 1 && queue.Holders.First?.Owner.Id.Node == _self);
 
     /// <summary>Closes a session whose client no longer uses its locks. This is always accepted.</summary>
     /// <param name="session">The local session number.</param>
@@ -198,194 +198,194 @@ public sealed partial class LockNode : ILargeTable
     /// <param name="effects">Receives the resulting effects.</param>
     public void Close(uint session, bool isLost, ILockEffects effects)
     {
-        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.Resumes > 0)) Say(new LockOperation.Close(session, isLost && _table.Rules > 0), effects);
+        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperation > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion > 0), effects);
     }
 
     /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>
-    public void OnLeaseOver(ILockEffects effects)
+    public void OnLeaseExpired(ILockEffects effects)
     {
-        HoldsSomething = false;
-        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsSomething: true, IsOver: false }).ToList())   // copied, because a notified client may close its session immediately
+        HoldsAnyLock = false;
+        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsAnyLock: true, HasLostLocks: false }).ToList())   // copied, because a notified client may close its session immediately
         {
-            GiveUp(lost, lost.ActsUntil);
-            effects.LockNews(new LockNews(IdOf(session), 0, LockNewsKind.Lost));
+            MarkLocksLost(lost, lost.MayUseLocksUntil);
+            effects.OnLockEvent(new LockEvent(IdOf(session), 0, LockEventKind.Lost));
         }
     }
 
-    /// <summary>Marks a session as having lost its locks. They are released only at <paramref name="actsUntil"/>, because the client may be on another host, miss the notification and have a slow clock.</summary>
-    private void GiveUp(Session session, Instant actsUntil)
+    /// <summary>Marks a session as having lost its locks. They are released only at <paramref name="mayUseLocksUntil"/>, because the client may be on another host, miss the notification and have a slow clock.</summary>
+    private void MarkLocksLost(Session session, Instant mayUseLocksUntil)
     {
-        (session.IsOver, session.SilentAt) = (true, actsUntil);
-        if (actsUntil < NextDeadline) NextDeadline = actsUntil;
+        (session.HasLostLocks, session.ExpiresAt) = (true, mayUseLocksUntil);
+        if (mayUseLocksUntil < NextDeadline) NextDeadline = mayUseLocksUntil;
     }
 
     /// <summary>Returns a local session, or null if it has ended or lost its locks.</summary>
-    private Session? Find(uint session) => _sessions.TryGetValue(session, out var found) && !found.IsOver ? found : null;
+    private Session? Find(uint session) => _sessions.TryGetValue(session, out var found) && !found.HasLostLocks ? found : null;
 
     /// <summary>Ends the sessions whose leases have expired. Early or repeated calls have no effect.</summary>
     public void OnTick(Instant now, ILockEffects effects)
     {
-        if (now >= NextDeadline) EndSilent(now, effects);
+        if (now >= NextDeadline) EndExpiredSessions(now, effects);
     }
 
-    /// <summary>True if <see cref="Settle"/> has work to do.</summary>
-    public bool HasNews => _compares || _table.News.Count > 0 || _table.Freed.Count > 0 || (IsLive && (_unsaid.Count > 0 || MaySweep));
+    /// <summary>True if <see cref="ProcessPendingWork"/> has work to do.</summary>
+    public bool HasPendingWork => _needsReconciliation || _table.Events.Count > 0 || _table.Freed.Count > 0 || (IsLive && (_backlog.Count > 0 || MaySweep));
 
-    private bool MaySweep => _isSweeper && _table.IsSweeping && _sweeps < SweepsMax && !_isSuspended;
+    private bool MaySweep => _isSweeper && _table.IsSweeping && _sweepsInFlight < SweepsMax && !_isSuspended;
 
     /// <summary>Delivers the events that an input produced, and submits queued operations.</summary>
     /// <param name="applied">The number of this node's last operation that has been applied to the table.</param>
-    /// <param name="othersEnd">The time until which a client may still rely on a lease from another node.</param>
-    /// <param name="mayHold">True if this node's lease is valid. Without a lease, a client could not use a grant and would lose it on the next input, so events are withheld until there is one.</param>
+    /// <param name="remoteLeasesExpireAt">The time until which a client may still rely on a lease from another node.</param>
+    /// <param name="hasLease">True if this node's lease is valid. Without a lease, a client could not use a grant and would lose it on the next input, so events are withheld until there is one.</param>
     /// <param name="effects">Receives the resulting effects.</param>
-    public void Settle(ulong applied, Instant othersEnd, bool mayHold, ILockEffects effects)
+    public void ProcessPendingWork(ulong applied, Instant remoteLeasesExpireAt, bool hasLease, ILockEffects effects)
     {
-        _othersEnd = othersEnd;
-        TellSessions(applied, mayHold, effects);
-        _table.News.Clear();
+        _remoteLeasesExpireAt = remoteLeasesExpireAt;
+        NotifySessions(applied, hasLease, effects);
+        _table.Events.Clear();
         foreach (var freed in _table.Freed) effects.LocksFreed(freed);
         _table.Freed.Clear();
-        while (_unsaid.TryPeek(out var word) && effects.SubmitLockOperation(word.ToBytes()) > 0) _unsaid.Dequeue();
-        while (MaySweep && Submit(new LockOperation.Sweep(), effects) > 0) _sweeps++;
+        while (_backlog.TryPeek(out var operation) && effects.SubmitLockOperation(operation.ToBytes()) > 0) _backlog.Dequeue();
+        while (MaySweep && Submit(new LockOperation.Sweep(), effects) > 0) _sweepsInFlight++;
     }
 
-    private void TellSessions(ulong applied, bool mayHold, ILockEffects effects)
+    private void NotifySessions(ulong applied, bool hasLease, ILockEffects effects)
     {
-        if (_isSuspended || (_compares && !IsLive)) return;   // the next view may have a different table; sessions are reconciled then
-        if (!mayHold)
+        if (_isSuspended || (_needsReconciliation && !IsLive)) return;   // the next view may have a different table; sessions are reconciled then
+        if (!hasLease)
         {
-            _compares |= _table.News.Count > 0;
-            foreach (var end in _table.News.Where(static news => news is { Request: 0, What: LockNewsKind.Lost })) Tell(end, effects);   // the end of a session is reported even without a lease
+            _needsReconciliation |= _table.Events.Count > 0;
+            foreach (var end in _table.Events.Where(static lockEvent => lockEvent is { Request: 0, Kind: LockEventKind.Lost })) NotifySession(end, effects);   // the end of a session is reported even without a lease
         }
-        else if (_compares) Compare(applied, effects);
+        else if (_needsReconciliation) ReconcileSessions(applied, effects);
         else
         {
-            foreach (var news in _table.News) Tell(news, effects);
+            foreach (var lockEvent in _table.Events) NotifySession(lockEvent, effects);
         }
     }
 
-    private static LockState StateOf(LockQueue queue) => new(queue.Name, queue.Value, queue.IsInDoubt, [.. LinesOf(queue)]);
+    private static LockState StateOf(LockQueue queue) => new(queue.Name, queue.Value, queue.IsInDoubt, [.. EntriesOf(queue)]);
 
-    private static IEnumerable<LockLine> LinesOf(LockQueue queue) => queue.Holders.All.Concat(queue.Waiting.All)
-        .Select(entry => new LockLine(queue.Name, entry.Owner.Id, entry.Request, entry.Held, entry.Wanted, entry.Token, entry.Owner.IsLost, entry.Slots, entry.Keeps));
+    private static IEnumerable<LockEntryState> EntriesOf(LockQueue queue) => queue.Holders.All.Concat(queue.Waiting.All)
+        .Select(entry => new LockEntryState(queue.Name, entry.Owner.Id, entry.Request, entry.Held, entry.Wanted, entry.Token, entry.Owner.IsLost, entry.Slots, entry.IsCached));
 
     /// <summary>Closes a session and notifies its client that all its locks are lost.</summary>
-    private void End(uint session, ILockEffects effects)
+    private void EndSession(uint session, ILockEffects effects)
     {
         Close(session, isLost: true, effects);
-        effects.LockNews(new LockNews(IdOf(session), 0, LockNewsKind.Lost));
+        effects.OnLockEvent(new LockEvent(IdOf(session), 0, LockEventKind.Lost));
     }
 
-    private void EndSilent(Instant now, ILockEffects effects)
+    private void EndExpiredSessions(Instant now, ILockEffects effects)
     {
-        foreach (var (session, _) in _sessions.Where(session => now >= session.Value.SilentAt).ToList()) End(session, effects);
-        NextDeadline = _sessions.Count == 0 ? Instant.Never : _sessions.Values.Min(static session => session.SilentAt);
+        foreach (var (session, _) in _sessions.Where(session => now >= session.Value.ExpiresAt).ToList()) EndSession(session, effects);
+        NextDeadline = _sessions.Count == 0 ? Instant.Never : _sessions.Values.Min(static session => session.ExpiresAt);
     }
 
     /// <summary>Submits an operation that must not be dropped, or queues it if too many are in flight.</summary>
-    private void Say(LockOperation word, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody)
+    private void SubmitOrQueue(LockOperation operation, ILockEffects effects, LatencyHint whoWaits = LatencyHint.AnyMemberWaits)
     {
-        if (Submit(word, effects, whoWaits) == 0) _unsaid.Enqueue(word);
+        if (Submit(operation, effects, whoWaits) == 0) _backlog.Enqueue(operation);
     }
 
     /// <summary>Submits an operation and returns its number, or 0 if too many are in flight. Also returns 0 while the backlog is not empty, to preserve order.</summary>
-    private ulong Submit(LockOperation operation, ILockEffects effects, WhoWaits whoWaits = WhoWaits.Anybody) => _unsaid.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
+    private ulong Submit(LockOperation operation, ILockEffects effects, LatencyHint whoWaits = LatencyHint.AnyMemberWaits) => _backlog.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
 
-    /// <summary>Marks the queued releases as replays, because a new view may have granted those locks to others since. <see cref="Compare"/> can miss them, because the original acquire may still be in flight.</summary>
-    private void SayReleasesAgain()
+    /// <summary>Marks the queued releases as replays, because a new view may have granted those locks to others since. <see cref="ReconcileSessions"/> can miss them, because the original acquire may still be in flight.</summary>
+    private void MarkQueuedReleasesAsReplays()
     {
-        for (var left = _unsaid.Count; left > 0; left--)
+        for (var left = _backlog.Count; left > 0; left--)
         {
-            var word = _unsaid.Dequeue();
-            _unsaid.Enqueue(word is LockOperation.Release release ? release with { Again = true } : word);
+            var operation = _backlog.Dequeue();
+            _backlog.Enqueue(operation is LockOperation.Release release ? release with { IsReplay = true } : operation);
         }
     }
 
     /// <summary>Submits a request and records it as pending. Returns false if too many operations are in flight.</summary>
-    private bool Ask(Session session, ulong request, Local local, LockOperation question, ILockEffects effects)
+    private bool SubmitRequest(Session session, ulong request, LocalLock local, LockOperation pendingRequest, ILockEffects effects)
     {
-        var number = Submit(question, effects);
-        if (number > 0) session.Locks[request] = local with { Asked = question, Number = number };
+        var number = Submit(pendingRequest, effects);
+        if (number > 0) session.Locks[request] = local with { PendingRequest = pendingRequest, OperationNumber = number };
         return number > 0;
     }
 
-    private void Tell(in LockNews news, ILockEffects effects)
+    private void NotifySession(in LockEvent lockEvent, ILockEffects effects)
     {
-        if (news.Session.Node != _self || news.Session.Boot != _boot || !_sessions.TryGetValue(news.Session.Number, out var session)) return;
-        if (session.IsOver && news is not { What: LockNewsKind.Lost, Request: 0 }) return;   // the session ends when its lease expires or when it migrates
-        if (news.What == LockNewsKind.Revoked)
+        if (lockEvent.Session.Node != _self || lockEvent.Session.Incarnation != _incarnation || !_sessions.TryGetValue(lockEvent.Session.Number, out var session)) return;
+        if (session.HasLostLocks && lockEvent is not { Kind: LockEventKind.Lost, Request: 0 }) return;   // the session ends when its lease expires or when it migrates
+        if (lockEvent.Kind == LockEventKind.Revoked)
         {
             session.IsRevoked = true;   // renewals now fail, so the session expires normally
             return;
         }
 
-        if (news.What == LockNewsKind.Resumed) GoOn(news.Session, session, effects);
-        else if (news.Request == 0) End(news.Session.Number, effects);
-        if (!session.Locks.TryGetValue(news.Request, out var local)) return;
-        if (news.What == LockNewsKind.Granted)
+        if (lockEvent.Kind == LockEventKind.Resumed) CompleteMigration(lockEvent.Session, session, effects);
+        else if (lockEvent.Request == 0) EndSession(lockEvent.Session.Number, effects);
+        if (!session.Locks.TryGetValue(lockEvent.Request, out var local)) return;
+        if (lockEvent.Kind == LockEventKind.Granted)
         {
-            session.Locks[news.Request] = Local.Holding(news.Mode);
-            HoldsSomething = true;
+            session.Locks[lockEvent.Request] = LocalLock.Holding(lockEvent.Mode);
+            HoldsAnyLock = true;
         }
-        else if (news.What == LockNewsKind.Lost || (news.What != LockNewsKind.Wanted && local.Held is null)) session.Locks.Remove(news.Request);
-        else if (news.What != LockNewsKind.Wanted) session.Locks[news.Request] = Local.Holding(local.Held!.Value);   // an entry without a held mode was removed above
-        effects.LockNews(news);
+        else if (lockEvent.Kind == LockEventKind.Lost || (lockEvent.Kind != LockEventKind.Wanted && local.Held is null)) session.Locks.Remove(lockEvent.Request);
+        else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.Holding(local.Held!.Value);   // an entry without a held mode was removed above
+        effects.OnLockEvent(lockEvent);
     }
 
     /// <summary>Completes a migration: reports to the session the locks that it took over from another node.</summary>
-    private void GoOn(SessionId id, Session session, ILockEffects effects)
+    private void CompleteMigration(SessionId id, Session session, ILockEffects effects)
     {
-        if (session.Resumes == 0) return;
-        (session.Resumes, session.SilentAt, session.ActsUntil) = (0, _othersEnd, _othersEnd);
-        if (_othersEnd < NextDeadline) NextDeadline = _othersEnd;
+        if (session.ResumeOperation == 0) return;
+        (session.ResumeOperation, session.ExpiresAt, session.MayUseLocksUntil) = (0, _remoteLeasesExpireAt, _remoteLeasesExpireAt);
+        if (_remoteLeasesExpireAt < NextDeadline) NextDeadline = _remoteLeasesExpireAt;
         foreach (var entry in _table.LocksOf(id).OrderBy(static entry => entry.Request))
         {
-            LockOperation? asked = entry switch
+            LockOperation? requested = entry switch
             {
                 { Wanted: null } => null,
-                { Held: null, Wanted: { } first } => new LockOperation.Acquire(id.Number, entry.Request, entry.Queue.Name, first, !entry.IsTrying, entry.Keeps, entry.Slots, entry.FirstOfWork),
+                { Held: null, Wanted: { } first } => new LockOperation.Acquire(id.Number, entry.Request, entry.Queue.Name, first, !entry.IsTryLock, entry.IsCached, entry.Slots, entry.FirstRequestOfWorkUnit),
                 { Wanted: { } other } => new LockOperation.Convert(id.Number, entry.Request, other, Waits: true),
             };
-            session.Locks[entry.Request] = new Local(null, asked);
-            if (entry.Held is null) session.Inherited.Add(entry.Request);
-            Say(id, entry, null, effects);
-            if (entry is { Held: not null, Wanted: not null }) session.Locks[entry.Request] = new Local(entry.Held, asked);
+            session.Locks[entry.Request] = new LocalLock(null, requested);
+            if (entry.Held is null) session.InheritedRequests.Add(entry.Request);
+            ReportEntryState(id, entry, null, effects);
+            if (entry is { Held: not null, Wanted: not null }) session.Locks[entry.Request] = new LocalLock(entry.Held, requested);
         }
 
-        effects.LockNews(new LockNews(id, 0, LockNewsKind.Resumed));
+        effects.OnLockEvent(new LockEvent(id, 0, LockEventKind.Resumed));
     }
 
     /// <summary>Notifies a session if the mode that it holds differs from the one last reported, and if others are waiting for the lock.</summary>
-    private void Say(SessionId id, LockEntry entry, LockMode? told, ILockEffects effects)
+    private void ReportEntryState(SessionId id, LockEntry entry, LockMode? reportedMode, ILockEffects effects)
     {
         if (entry.Held is not { } held) return;
-        var mayBeGivenUp = _table.MayBeOld && told is { } has && !LockModes.IsWithin(held, has);   // the client may have downgraded, and a node outside the view may have been granted the difference
-        if (told != held && !mayBeGivenUp) Tell(new LockNews(id, entry.Request, LockNewsKind.Granted, held, LockModes.KeepsOut(held) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt), effects);
-        if (entry.IsAsked) Tell(new LockNews(id, entry.Request, LockNewsKind.Wanted, LockMode.Exclusive), effects);
+        var mayHaveDowngraded = _table.MayBeStale && reportedMode is { } has && !LockModes.IsNoStrongerThan(held, has);   // the client may have downgraded, and a node outside the view may have been granted the difference
+        if (reportedMode != held && !mayHaveDowngraded) NotifySession(new LockEvent(id, entry.Request, LockEventKind.Granted, held, LockModes.HasFencingToken(held) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt), effects);
+        if (entry.IsNotifiedOfWaiter) NotifySession(new LockEvent(id, entry.Request, LockEventKind.Wanted, LockMode.Exclusive), effects);
     }
 
     /// <summary>Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished unanswered are resent, and releases are repeated.</summary>
-    private void Compare(ulong applied, ILockEffects effects)
+    private void ReconcileSessions(ulong applied, ILockEffects effects)
     {
-        _compares = false;
-        foreach (var lost in _sessions.Values.Where(static session => session is { IsOver: true } && session.SilentAt == Instant.Never)) GiveUp(lost, _othersEnd);
-        var unsaid = _unsaid.ToHashSet();
-        foreach (var (number, session) in _sessions.Where(static session => !session.Value.IsOver).ToList())
+        _needsReconciliation = false;
+        foreach (var lost in _sessions.Values.Where(static session => session is { HasLostLocks: true } && session.ExpiresAt == Instant.Never)) MarkLocksLost(lost, _remoteLeasesExpireAt);
+        var backlog = _backlog.ToHashSet();
+        foreach (var (number, session) in _sessions.Where(static session => !session.Value.HasLostLocks).ToList())
         {
             var id = IdOf(number);
             session.IsRevoked |= _table.IsRevoked(id);
-            if (session.Resumes <= applied) GoOn(id, session, effects);
-            foreach (var release in _table.LocksOf(id).Where(entry => !session.Locks.ContainsKey(entry.Request)).Select(entry => new LockOperation.Release(number, entry.Request, Again: true)).OrderBy(static release => release.Request).ToList())
+            if (session.ResumeOperation <= applied) CompleteMigration(id, session, effects);
+            foreach (var release in _table.LocksOf(id).Where(entry => !session.Locks.ContainsKey(entry.Request)).Select(entry => new LockOperation.Release(number, entry.Request, IsReplay: true)).OrderBy(static release => release.Request).ToList())
             {
-                if (!unsaid.Contains(release)) Say(release, effects);
+                if (!backlog.Contains(release)) SubmitOrQueue(release, effects);
             }
 
             foreach (var (request, local) in session.Locks.ToList())
             {
                 var entry = _table.Find(id, request);
-                if (entry is not null) Say(id, entry, local.Held, effects);
-                else if (local.Held is not null) Tell(new LockNews(id, request, LockNewsKind.Lost), effects);
-                if (entry?.Wanted is null && session.Locks.GetValueOrDefault(request) is { Asked: { } question } now && now.Number <= applied && !Ask(session, request, now, question, effects)) Tell(new LockNews(id, request, LockNewsKind.Busy), effects);
+                if (entry is not null) ReportEntryState(id, entry, local.Held, effects);
+                else if (local.Held is not null) NotifySession(new LockEvent(id, request, LockEventKind.Lost), effects);
+                if (entry?.Wanted is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects)) NotifySession(new LockEvent(id, request, LockEventKind.Busy), effects);
             }
         }
     }

@@ -15,7 +15,7 @@ public abstract record LockOperation(uint Session)
     public const int ValueBytesMax = 256;
 
     /// <summary>The maximum number of locks in one request.</summary>
-    public const int TogetherMax = 1000;
+    public const int BatchLocksMax = 1000;
 
     /// <summary>Requests a lock.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
@@ -23,13 +23,13 @@ public abstract record LockOperation(uint Session)
     /// <param name="Name">The lock name, 1 to 255 bytes.</param>
     /// <param name="Mode">The requested mode.</param>
     /// <param name="Waits">False for a try-lock, which is refused if another session uses or waits for the lock.</param>
-    /// <param name="Keeps">True if the client may cache the lock while not using it. When others want it, the client responds with <see cref="Release"/> or <see cref="Use"/>.</param>
+    /// <param name="IsCached">True if the client may cache the lock while not using it. When others want it, the client responds with <see cref="Release"/> or <see cref="Use"/>.</param>
     /// <param name="Slots">The number of exclusive holders allowed at once, at least 1. All of them must request multiple slots.</param>
-    /// <param name="FirstOfWork">An earlier request of the session whose holder also needs this lock; 0 if none. Deadlock detection treats such requests as one work unit.</param>
-    public sealed record Acquire(uint Session, ulong Request, string Name, LockMode Mode, bool Waits, bool Keeps = false, ushort Slots = 1, ulong FirstOfWork = 0) : LockOperation(Session);
+    /// <param name="FirstRequestOfWorkUnit">An earlier request of the session whose holder also needs this lock; 0 if none. Deadlock detection treats such requests as one work unit.</param>
+    public sealed record Acquire(uint Session, ulong Request, string Name, LockMode Mode, bool Waits, bool IsCached = false, ushort Slots = 1, ulong FirstRequestOfWorkUnit = 0) : LockOperation(Session);
 
     /// <summary>Requests several locks at one log position. Two such requests can never deadlock with each other.</summary>
-    public sealed record Together(uint Session, IReadOnlyList<Acquire> Locks) : LockOperation(Session);
+    public sealed record AcquireBatch(uint Session, IReadOnlyList<Acquire> Locks) : LockOperation(Session);
 
     /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the held mode cancels a pending conversion.</summary>
     public sealed record Convert(uint Session, ulong Request, LockMode Mode, bool Waits) : LockOperation(Session);
@@ -43,8 +43,8 @@ public abstract record LockOperation(uint Session)
     /// <summary>Releases a lock or cancels a waiting request.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
     /// <param name="Request">The lock's request number.</param>
-    /// <param name="Again">True if this repeats an earlier release that this table missed. Another session may have acquired the lock since, so the release does not prove that it is free.</param>
-    public sealed record Release(uint Session, ulong Request, bool Again = false) : LockOperation(Session);
+    /// <param name="IsReplay">True if this repeats an earlier release that this table missed. Another session may have acquired the lock since, so the release does not prove that it is free.</param>
+    public sealed record Release(uint Session, ulong Request, bool IsReplay = false) : LockOperation(Session);
 
     /// <summary>Ends a session and releases all its locks.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
@@ -54,8 +54,8 @@ public abstract record LockOperation(uint Session)
     /// <summary>Revokes a session of any node on an operator's request. That node stops renewing the session's lease.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
     /// <param name="Node">The session's node.</param>
-    /// <param name="Boot">The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any incarnation, as in protocol version 0.</param>
-    public sealed record Revoke(uint Session, NodeId Node, ulong Boot = 0) : LockOperation(Session);
+    /// <param name="Incarnation">The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any incarnation, as in protocol version 0.</param>
+    public sealed record Revoke(uint Session, NodeId Node, ulong Incarnation = 0) : LockOperation(Session);
 
     /// <summary>Moves all locks and waiting requests of a client from its session on another member to this session. Must be this session's first operation.</summary>
     public sealed record Resume(uint Session, SessionId Former) : LockOperation(Session);
@@ -64,7 +64,7 @@ public abstract record LockOperation(uint Session)
     public sealed record Sweep() : LockOperation(0);
 
     /// <summary>Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Used from protocol version 3 on.</summary>
-    public sealed record LookForCircle(uint Session, ulong Request) : LockOperation(Session);
+    public sealed record CheckDeadlock(uint Session, ulong Request) : LockOperation(Session);
 
     /// <summary>Serializes the operation for the ring.</summary>
     public byte[] ToBytes()
@@ -86,25 +86,25 @@ public abstract record LockOperation(uint Session)
             3 => new Release(session, reader.UInt64(), reader.Flag()),
             4 => new Close(session),
             5 => new Use(session, reader.UInt64()),
-            6 => ReadTogether(session, ref reader),
+            6 => ReadBatch(session, ref reader),
             7 => new Write(session, reader.UInt64(), reader.Blob().ToArray()),
             8 => new Revoke(session, reader.Node()),
             9 => new Resume(session, ReadSession(ref reader)),
             10 => new Close(session, IsLost: true),
             11 => new Sweep(),
             12 => new Revoke(session, reader.Node(), reader.UInt64()),
-            13 => new LookForCircle(session, reader.UInt64()),
+            13 => new CheckDeadlock(session, reader.UInt64()),
             _ => null,
         };
         return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax }) ? operation : null;
     }
 
     /// <summary>Returns true if the string is a valid lock name.</summary>
-    public static bool IsName(string name) => name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= NameBytesMax;
+    public static bool IsValidName(string name) => name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= NameBytesMax;
 
     private static void WriteTo(StateWriter writer, LockOperation operation)
     {
-        void Begin(byte kind)
+        void WriteHeader(byte kind)
         {
             writer.Byte(kind);
             writer.UInt32(operation.Session);
@@ -113,48 +113,48 @@ public abstract record LockOperation(uint Session)
         switch (operation)
         {
             case Acquire acquire:
-                Begin(1);
+                WriteHeader(1);
                 WriteAcquire(writer, acquire);
                 break;
             case Convert convert:
-                Begin(2);
+                WriteHeader(2);
                 writer.UInt64(convert.Request);
                 writer.Byte((byte)convert.Mode);
                 writer.Flag(convert.Waits);
                 break;
             case Release release:
-                Begin(3);
+                WriteHeader(3);
                 writer.UInt64(release.Request);
-                writer.Flag(release.Again);
+                writer.Flag(release.IsReplay);
                 break;
-            case Close close: Begin((byte)(close.IsLost ? 10 : 4)); break;
+            case Close close: WriteHeader((byte)(close.IsLost ? 10 : 4)); break;
             case Use use:
-                Begin(5);
+                WriteHeader(5);
                 writer.UInt64(use.Request);
                 break;
-            case Together together:
-                Begin(6);
-                writer.UInt16((ushort)together.Locks.Count);
-                foreach (var acquire in together.Locks) WriteAcquire(writer, acquire);
+            case AcquireBatch batch:
+                WriteHeader(6);
+                writer.UInt16((ushort)batch.Locks.Count);
+                foreach (var acquire in batch.Locks) WriteAcquire(writer, acquire);
                 break;
             case Write write:
-                Begin(7);
+                WriteHeader(7);
                 writer.UInt64(write.Request);
                 writer.Blob(write.Value);
                 break;
             case Revoke revoke:
-                Begin((byte)(revoke.Boot > 0 ? 12 : 8));
+                WriteHeader((byte)(revoke.Incarnation > 0 ? 12 : 8));
                 writer.Node(revoke.Node);
-                if (revoke.Boot > 0) writer.UInt64(revoke.Boot);
+                if (revoke.Incarnation > 0) writer.UInt64(revoke.Incarnation);
                 break;
             case Resume resume:
-                Begin(9);
+                WriteHeader(9);
                 WriteSession(writer, resume.Former);
                 break;
-            case Sweep: Begin(11); break;
-            case LookForCircle look:
-                Begin(13);
-                writer.UInt64(look.Request);
+            case Sweep: WriteHeader(11); break;
+            case CheckDeadlock check:
+                WriteHeader(13);
+                writer.UInt64(check.Request);
                 break;
             default: throw new System.Diagnostics.UnreachableException($"unknown operation {operation}");
         }
@@ -163,7 +163,7 @@ public abstract record LockOperation(uint Session)
     internal static void WriteSession(StateWriter writer, SessionId session)
     {
         writer.Node(session.Node);
-        writer.UInt64(session.Boot);
+        writer.UInt64(session.Incarnation);
         writer.UInt32(session.Number);
     }
 
@@ -175,18 +175,18 @@ public abstract record LockOperation(uint Session)
         writer.Text(acquire.Name);
         writer.Byte((byte)acquire.Mode);
         writer.Flag(acquire.Waits);
-        writer.Flag(acquire.Keeps);
+        writer.Flag(acquire.IsCached);
         writer.UInt16(acquire.Slots);
-        writer.UInt64(acquire.FirstOfWork);
+        writer.UInt64(acquire.FirstRequestOfWorkUnit);
     }
 
     private static Acquire? ReadAcquire(uint session, ref StateReader reader)
     {
         var acquire = new Acquire(session, reader.UInt64(), reader.Text(), (LockMode)reader.Byte(), reader.Flag(), reader.Flag(), reader.UInt16(), reader.UInt64());
-        return IsName(acquire.Name) && acquire is { Mode: <= LockMode.Exclusive, Slots: > 0 } ? acquire : null;
+        return IsValidName(acquire.Name) && acquire is { Mode: <= LockMode.Exclusive, Slots: > 0 } ? acquire : null;
     }
 
-    private static Together? ReadTogether(uint session, ref StateReader reader)
+    private static AcquireBatch? ReadBatch(uint session, ref StateReader reader)
     {
         var locks = new List<Acquire>();
         for (var left = reader.UInt16(); left > 0 && !reader.HasFailed; left--)
@@ -195,6 +195,6 @@ public abstract record LockOperation(uint Session)
             locks.Add(acquire);
         }
 
-        return new Together(session, locks);
+        return new AcquireBatch(session, locks);
     }
 }

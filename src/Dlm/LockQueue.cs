@@ -28,7 +28,7 @@ internal sealed class LockQueue(string name)
     public LockEntry? Next => _converting?.First ?? _waiting.First;
 
     /// <summary>The last era in which a sole exclusive holder released the lock after holding it without interruption. During that era no node outside the view can hold the lock.</summary>
-    public ulong GivenBackIn { get; set; }
+    public ulong ReleasedInEra { get; set; }
 
     /// <summary>The lock value left by the last writer. It is kept while the lock has a holder or a waiter.</summary>
     public byte[] Value { get; set; } = [];
@@ -37,10 +37,10 @@ internal sealed class LockQueue(string name)
     public bool IsInDoubt { get; set; }
 
     /// <summary>True if the lock has waiters, or is kept only to record that it is free. The table re-evaluates such locks when a view starts and when all earlier leases have expired.</summary>
-    public bool IsUnsettled { get; set; }
+    public bool NeedsReevaluation { get; set; }
 
     /// <summary>Returns true if holding the given mode blocks a pending conversion.</summary>
-    public bool KeepsFromConverting(LockMode held) => _converting?.IsKeptOutBy(held) ?? false;
+    public bool BlocksConversion(LockMode held) => _converting?.IsBlockedBy(held) ?? false;
 
     /// <summary>Returns the waiters that are ahead of the given entry, nearest first.</summary>
     public IEnumerable<LockEntry> Before(LockEntry entry)
@@ -54,7 +54,7 @@ internal sealed class LockQueue(string name)
         foreach (var other in _converting.Before(entry)) yield return other;
     }
 
-    public void Convert(LockEntry entry) => (_converting ??= new ConvertingHolders()).Add(entry);
+    public void BeginConverting(LockEntry entry) => (_converting ??= new ConvertingHolders()).Add(entry);
 
     /// <summary>Removes an entry from the conversion queue after its conversion was granted or cancelled.</summary>
     public void EndConverting(LockEntry entry)
@@ -67,30 +67,30 @@ internal sealed class LockQueue(string name)
     /// <param name="entry">The requesting entry.</param>
     /// <param name="mode">The requested mode.</param>
     /// <param name="steps">Incremented for each holder visited.</param>
-    /// <param name="passesKept">True to treat cached locks as released.</param>
-    public bool IsFreeFor(LockEntry entry, LockMode mode, ref long steps, bool passesKept = false)
+    /// <param name="ignoresCached">True to treat cached locks as released.</param>
+    public bool IsFreeFor(LockEntry entry, LockMode mode, ref long steps, bool ignoresCached = false)
     {
         var slots = entry.Held is null ? entry.Slots : 1;   // a conversion cannot share slots
-        var beside = 0;
+        var conflicting = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
-            if (holder == entry || LockModes.GoTogether(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders have Held set
-            if (holder.Slots == 1 || ++beside >= slots) return false;
+            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (ignoresCached && holder is { IsCached: true, Owner.IsLost: false })) continue;   // holders have Held set
+            if (holder.Slots == 1 || ++conflicting >= slots) return false;
         }
 
         return true;
     }
 
-    /// <summary>Returns true if a holder inside the view has a mode that rules out any conflicting holder outside the view. See <see cref="LockModes.KeepsOut"/>.</summary>
-    public bool IsVouchedFor(LockEntry entry, LockMode mode, ref long steps)
+    /// <summary>Returns true if a holder inside the view has a mode that rules out any conflicting holder outside the view. See <see cref="LockModes.HasFencingToken"/>.</summary>
+    public bool HolderRulesOutRemoteConflict(LockEntry entry, LockMode mode, ref long steps)
     {
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
 
             // The entry's own hold is proof only for a mode that is no stronger than the one it has.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.KeepsOut(holder.Held!.Value) && (holder != entry || LockModes.IsWithin(mode, holder.Held.Value))) return true;   // holders have Held set
+            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // holders have Held set
         }
 
         return false;
@@ -145,7 +145,7 @@ internal struct EntryList
     {
         if (entry == First) First = entry.Next;
         else entry.Previous!.Next = entry.Next;   // entries in a list have Previous set
-        if ((entry.Next ?? First) is { } hasPrevious) hasPrevious.Previous = entry.Previous;
+        if ((entry.Next ?? First) is { } successor) successor.Previous = entry.Previous;
         (entry.Previous, entry.Next) = (null, null);
     }
 }
@@ -153,19 +153,19 @@ internal struct EntryList
 /// <summary>The FIFO queue of holders that wait for a different mode. It is usually short, and most locks have none.</summary>
 internal sealed class ConvertingHolders
 {
-    private readonly LinkedList<LockEntry> _inOrder = [];
-    private readonly Dictionary<LockEntry, LinkedListNode<LockEntry>> _places = [];
-    private readonly int[] _wanted = new int[Enum.GetValues<LockMode>().Length];   // the number of conversions waiting for each mode
+    private readonly LinkedList<LockEntry> _queue = [];
+    private readonly Dictionary<LockEntry, LinkedListNode<LockEntry>> _nodes = [];
+    private readonly int[] _countsByMode = new int[Enum.GetValues<LockMode>().Length];   // the number of conversions waiting for each mode
 
-    public LockEntry? First => _inOrder.First?.Value;
+    public LockEntry? First => _queue.First?.Value;
 
-    public IReadOnlyCollection<LockEntry> All => _inOrder;
+    public IReadOnlyCollection<LockEntry> All => _queue;
 
-    public bool IsKeptOutBy(LockMode held)
+    public bool IsBlockedBy(LockMode held)
     {
         for (var mode = LockMode.Null; mode <= LockMode.Exclusive; mode++)
         {
-            if (_wanted[(int)mode] > 0 && !LockModes.GoTogether(mode, held)) return true;
+            if (_countsByMode[(int)mode] > 0 && !LockModes.AreCompatible(mode, held)) return true;
         }
 
         return false;
@@ -174,20 +174,20 @@ internal sealed class ConvertingHolders
     /// <summary>Returns the entries ahead of the given one, nearest first. Returns all entries if the given one is not converting.</summary>
     public IEnumerable<LockEntry> Before(LockEntry entry)
     {
-        var place = _places.TryGetValue(entry, out var own) ? own.Previous : _inOrder.Last;
-        for (; place is not null; place = place.Previous) yield return place.Value;
+        var node = _nodes.TryGetValue(entry, out var own) ? own.Previous : _queue.Last;
+        for (; node is not null; node = node.Previous) yield return node.Value;
     }
 
     public void Add(LockEntry entry)
     {
-        _places.Add(entry, _inOrder.AddLast(entry));
-        _wanted[(int)entry.Wanted!.Value]++;   // a converting entry has Wanted set
+        _nodes.Add(entry, _queue.AddLast(entry));
+        _countsByMode[(int)entry.Wanted!.Value]++;   // a converting entry has Wanted set
     }
 
     public void Remove(LockEntry entry)
     {
-        if (!_places.Remove(entry, out var place)) return;
-        _inOrder.Remove(place);
-        _wanted[(int)entry.Wanted!.Value]--;   // Wanted is cleared only after this call
+        if (!_nodes.Remove(entry, out var node)) return;
+        _queue.Remove(node);
+        _countsByMode[(int)entry.Wanted!.Value]--;   // Wanted is cleared only after this call
     }
 }

@@ -10,19 +10,19 @@ namespace Membership.Dlm;
 /// </content>
 internal sealed partial class LockTable
 {
-    private const int NamesTold = 3;
+    private const int ReportedNamesMax = 3;
 
     private readonly HashSet<LockOwner> _ended = [];   // ended sessions that still have entries to sweep
     private string? _sweptUpTo;                        // the last name swept; null if no sweep is in progress
-    private bool _sweepsAgain;                         // more was marked during the sweep, so another pass is needed
+    private bool _needsAnotherSweep;                         // more was marked during the sweep, so another pass is needed
     private int _grantsLeft;
-    private int _waits;
+    private int _waiterCount;
 
     /// <summary>The maximum number of locks released or granted in one step.</summary>
-    public int AtOnceMax { get; init; } = 10_000;
+    public int LocksPerStepMax { get; init; } = 10_000;
 
     /// <summary>The number of lock names that each operation sweeps.</summary>
-    public int NamesInSweep { get; init; } = 1000;
+    public int NamesPerSweep { get; init; } = 1000;
 
     /// <summary>True while a sweep is in progress. Every operation advances it, whatever its kind.</summary>
     public bool IsSweeping => _sweptUpTo is not null;
@@ -30,7 +30,7 @@ internal sealed partial class LockTable
     private void BeginSweep()
     {
         if (_sweptUpTo is null) _sweptUpTo = "";
-        else _sweepsAgain = true;
+        else _needsAnotherSweep = true;
     }
 
     private void Sweep()
@@ -38,13 +38,13 @@ internal sealed partial class LockTable
         if (_sweptUpTo is null) return;
         List<LockQueue> names = [];
         var count = 0;
-        foreach (var queue in After(_sweptUpTo))
+        foreach (var queue in QueuesAfter(_sweptUpTo))
         {
             names.Add(queue);
-            if (!queue.IsEmpty && ++count == NamesInSweep) break;   // empty queues are not in snapshots, so counting them would make replicas diverge
+            if (!queue.IsEmpty && ++count == NamesPerSweep) break;   // empty queues are not in snapshots, so counting them would make replicas diverge
         }
 
-        (_sweptUpTo, _sweepsAgain) = count == NamesInSweep ? (names[^1].Name, _sweepsAgain) : (_sweepsAgain ? "" : null, false);
+        (_sweptUpTo, _needsAnotherSweep) = count == NamesPerSweep ? (names[^1].Name, _needsAnotherSweep) : (_needsAnotherSweep ? "" : null, false);
         foreach (var queue in names) Sweep(queue);
     }
 
@@ -53,58 +53,58 @@ internal sealed partial class LockTable
         _steps += queue.Count;
         foreach (var entry in queue.Holders.All.Concat(queue.Waiting.All).Where(static entry => entry.Owner.HasEnded || entry is { Owner.IsLost: true, Wanted: not null }).ToList())
         {
-            if (entry.Owner.HasEnded) End(entry, entry.Owner.IsInOrder);
-            else EndWaiting(entry);
+            if (entry.Owner.HasEnded) EndEntry(entry, entry.Owner.IsClosedCleanly);
+            else CancelWaiting(entry);
         }
 
-        Settle(queue);
+        ServeWaiters(queue);
     }
 
     /// <summary>Marks a session as ended. The sweep later removes its entries and serves their waiters.</summary>
-    private void Mark(LockOwner owner, bool isInOrder)
+    private void MarkEnded(LockOwner owner, bool isClosedCleanly)
     {
-        owner.Remember(_copies);
-        (owner.HasEnded, owner.IsInOrder) = (true, isInOrder);
+        owner.SaveForSnapshot(_snapshotNumber);
+        (owner.HasEnded, owner.IsClosedCleanly) = (true, isClosedCleanly);
         _owners.Remove(owner.Id);   // a client that reuses this session id starts with no locks
         _ended.Add(owner);
         BeginSweep();
     }
 
     /// <summary>Removes the sessions that have ended and cancels the waiting requests of the others. Large batches are deferred to a sweep, by a threshold that all members evaluate identically.</summary>
-    private void EndAll(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
+    private void EndLostSessions(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
     {
-        var isMuch = Rules > 0 && owners.Sum(static owner => (long)owner.Locks.Count) > AtOnceMax;
-        foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) NoteFreed(lost.Key, lost, isMuch);
+        var isBulk = ProtocolVersion > 0 && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
+        foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);
         foreach (var owner in owners)
         {
-            if (isMuch && hasEnded(owner)) Mark(owner, isInOrder: false);
-            else if (hasEnded(owner)) End(owner);
-            else if (!isMuch) EndWaiting(owner);
+            if (isBulk && hasEnded(owner)) MarkEnded(owner, isClosedCleanly: false);
+            else if (hasEnded(owner)) RemoveSessionEntries(owner);
+            else if (!isBulk) CancelWaiting(owner);
         }
 
-        if (isMuch) BeginSweep();
+        if (isBulk) BeginSweep();
     }
 
-    private void NoteFreed(NodeId node, IEnumerable<LockOwner> owners, bool isMuch)
+    private void RecordFreedLocks(NodeId node, IEnumerable<LockOwner> owners, bool isBulk)
     {
-        List<string> held = isMuch ? [] : [.. owners.SelectMany(static owner => owner.Locks.Values).Where(static entry => entry.Held is not null).Select(static entry => entry.Queue.Name).Order(StringComparer.Ordinal)];
-        var count = isMuch ? owners.Sum(static owner => owner.Locks.Count) : held.Count;
-        if (count > 0) Freed.Add(new FreedLocks(node, count, [.. held.Take(NamesTold)]));
+        List<string> held = isBulk ? [] : [.. owners.SelectMany(static owner => owner.Locks.Values).Where(static entry => entry.Held is not null).Select(static entry => entry.Queue.Name).Order(StringComparer.Ordinal)];
+        var count = isBulk ? owners.Sum(static owner => owner.Locks.Count) : held.Count;
+        if (count > 0) Freed.Add(new FreedLocks(node, count, [.. held.Take(ReportedNamesMax)]));
     }
 
     /// <summary>Re-evaluates every lock that has waiters, or starts a sweep if there are too many.</summary>
-    private void SettleAll()
+    private void ServeAllWaiters()
     {
-        if (Rules > 0 && _waits > AtOnceMax) BeginSweep();
+        if (ProtocolVersion > 0 && _waiterCount > LocksPerStepMax) BeginSweep();
         else
         {
-            foreach (var queue in _unsettled.ToList()) Settle(queue);
+            foreach (var queue in _needingReevaluation.ToList()) ServeWaiters(queue);
         }
     }
 
-    private void BeginStep(Place place)
+    private void BeginStep(LogPosition position)
     {
-        _place = place;
-        _grantsLeft = Rules > 0 ? AtOnceMax : int.MaxValue;
+        _position = position;
+        _grantsLeft = ProtocolVersion > 0 ? LocksPerStepMax : int.MaxValue;
     }
 }

@@ -11,11 +11,11 @@ namespace Membership.Failover;
 /// <param name="Place">Where the view begins.</param>
 /// <param name="IsClear">Nobody outside it holds anything.</param>
 /// <param name="Members">What each said of itself.</param>
-internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Sections, byte[] State, QuorumState Verdict, Place Place, bool IsClear, IReadOnlyList<ReplicaMember> Members)
+internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Sections, byte[] State, QuorumState Verdict, LogPosition Place, bool IsClear, IReadOnlyList<ReplicaMember> Members)
 {
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
-        var writer = new StateWriter { Rules = Rules, TextAs = textAs };
+        var writer = new StateWriter { ProtocolVersion = Rules, MapText = textAs };
         writer.UInt32(Rules);
         writer.UInt16((ushort)Sections.Count);
         foreach (var (digest, section) in Sections) DecisionBytes.Write(writer, digest, section);
@@ -27,8 +27,8 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
         foreach (var member in Members)
         {
             writer.Node(member.Node);
-            writer.UInt64(member.Boot);
-            writer.UInt32(member.Rules);
+            writer.UInt64(member.Incarnation);
+            writer.UInt32(member.ProtocolVersion);
             writer.Blob(textAs is null ? member.Local.Span : Renamed(member, textAs));
         }
 
@@ -61,17 +61,17 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
     {
         var table = new ResourceTable();
         table.GoBy(Rules, isLive: false);
-        var reader = new StateReader(state) { Rules = Rules };
+        var reader = new StateReader(state) { ProtocolVersion = Rules };
         table.Read(ref reader);
-        var writer = new StateWriter { Rules = Rules, TextAs = textAs };
+        var writer = new StateWriter { ProtocolVersion = Rules, MapText = textAs };
         table.Write(writer);
         return writer.ToArray();
     }
 
     private static byte[] Renamed(ReplicaMember member, Func<string, string> textAs)
     {
-        var reader = new StateReader(member.Local.Span) { Rules = member.Rules };
-        var writer = new StateWriter { Rules = member.Rules, TextAs = textAs };
+        var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
+        var writer = new StateWriter { ProtocolVersion = member.ProtocolVersion, MapText = textAs };
         MemberReport.Read(member.Node, ref reader).Write(writer);
         return writer.ToArray();
     }
@@ -80,13 +80,13 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
 /// <summary>The bytes of the other steps.</summary>
 internal static class DecisionBytes
 {
-    public static void Write(StateWriter writer, Place place)
+    public static void Write(StateWriter writer, LogPosition place)
     {
         writer.UInt64(place.Era);
         writer.UInt64(place.Step);
     }
 
-    public static Place ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    public static LogPosition ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
 
     /// <summary>Of a verdict what a table of resources looks at.</summary>
     public static void Write(StateWriter writer, QuorumState verdict)

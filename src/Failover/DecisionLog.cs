@@ -27,7 +27,7 @@ public sealed class DecisionLog
     internal Dictionary<ulong, IReadOnlyList<ResourceSpec>> Sections { get; } = [];
 
     /// <summary>Votes were counted.</summary>
-    public void Count(QuorumQuestion question, QuorumState verdict)
+    public void Count(QuorumInput question, QuorumState verdict)
     {
         ArgumentNullException.ThrowIfNull(question);
         ArgumentNullException.ThrowIfNull(verdict);

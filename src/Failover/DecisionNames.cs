@@ -49,11 +49,11 @@ public static class DecisionNames
     private static ReadOnlyMemory<byte> Renamed(DecisionStep step, Func<string, string> textAs)
     {
         var reader = new StateReader(step.Bytes.Span);
-        var writer = new StateWriter { TextAs = textAs };
+        var writer = new StateWriter { MapText = textAs };
         switch (step.Input)
         {
             case DecisionInput.View: return Read(step).ToBytes(textAs);
-            case DecisionInput.Votes: return (QuorumQuestion.Decode(step.Bytes.Span) ?? throw Wrong()).Encode(textAs);
+            case DecisionInput.Votes: return (QuorumInput.Decode(step.Bytes.Span) ?? throw Wrong()).Encode(textAs);
             case DecisionInput.File:
                 var (digest, section) = DecisionBytes.ReadSection(ref reader);
                 DecisionBytes.Write(writer, digest, section);

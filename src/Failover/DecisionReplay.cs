@@ -71,10 +71,10 @@ public sealed class DecisionReplay : IFailoverEffects
         _was.Clear();
         ISmallTable table = _node;
         foreach (var (digest, section) in view.Sections) _node.Know(digest, section);
-        table.GoBy(view.Rules);
-        var state = new StateReader(view.State) { Rules = view.Rules };
+        table.SetProtocolVersion(view.Rules);
+        var state = new StateReader(view.State) { ProtocolVersion = view.Rules };
         table.Read(ref state);
-        table.Judge(view.Verdict);
+        table.OnQuorumState(view.Verdict);
         table.BeginView(view.Place, view.Members, view.IsClear);
         _after = $"a view of node {string.Join(", ", view.Members.Select(static member => member.Node))} began";
     }
@@ -85,10 +85,10 @@ public sealed class DecisionReplay : IFailoverEffects
         var reader = new StateReader(step.Bytes.Span);
         switch (step.Input)
         {
-            case DecisionInput.Rules: table.GoBy(reader.UInt32()); break;
-            case DecisionInput.Verdict: table.Judge(DecisionBytes.ReadVerdict(ref reader)); break;
-            case DecisionInput.Cleared: table.Cleared(DecisionBytes.ReadPlace(ref reader)); break;
-            case DecisionInput.Parted: table.Parted(DecisionBytes.ReadPlace(ref reader)); break;
+            case DecisionInput.Rules: table.SetProtocolVersion(reader.UInt32()); break;
+            case DecisionInput.Verdict: table.OnQuorumState(DecisionBytes.ReadVerdict(ref reader)); break;
+            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionBytes.ReadPlace(ref reader)); break;
+            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionBytes.ReadPlace(ref reader)); break;
             case DecisionInput.EndOfView: table.EndView(); break;
             case DecisionInput.File:
                 var (digest, section) = DecisionBytes.ReadSection(ref reader);
@@ -124,7 +124,7 @@ public sealed class DecisionReplay : IFailoverEffects
 
     private static DecisionDifference? Count(int place, DecisionStep step)
     {
-        var question = QuorumQuestion.Decode(step.Bytes.Span) ?? throw Wrong(place);
+        var question = QuorumInput.Decode(step.Bytes.Span) ?? throw Wrong(place);
         var verdict = QuorumRule.Decide(question);
         var (was, isNow) = (step.Decided[0].Value, DecisionText.Of(verdict.IsQuorate, verdict.Votes, verdict.Needed));
         return was == isNow ? null : new DecisionDifference(place, step.At, "votes were counted", step.Decided[0].Key, was, isNow, verdict.Reason);

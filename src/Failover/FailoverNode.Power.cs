@@ -32,7 +32,7 @@ public sealed partial class FailoverNode
     private PowerMeans[] _means = [];
     private Instant? _began;
     private Instant _nextErrand = Instant.Never;
-    private Place _ownShot;          // decided by this run of the daemon, and not ended yet
+    private LogPosition _ownShot;          // decided by this run of the daemon, and not ended yet
     private Instant? _ownShotUntil;  // null: it was not looked at yet
     private bool _hasBegunShot;      // its keeper has the order
     private Operation.Shoot? _begunShot;   // the same; null: the tables have how it ended
@@ -188,7 +188,7 @@ public sealed partial class FailoverNode
 
     /// <summary>A member that has lost its power is out of the view after this time. Null: it is no member, or nobody can say.</summary>
     private TimeSpan? LeavesWithin(NodeId node) =>
-        _isLive && !_isSuspended && _table.Members.ContainsKey(node) && _table.Verdict is { } verdict ? verdict.WaitsBy.Lease + MemberTime : null;
+        _isLive && !_isSuspended && _table.Members.ContainsKey(node) && _table.Verdict is { } verdict ? verdict.LongestLeases.Lease + MemberTime : null;
 
     /// <summary>From the decision on: as long again as the devices may take, for the disks that have to know of it.</summary>
     private static TimeSpan ShotTime(PowerTarget target) => target.OffWithin * 2;
@@ -291,7 +291,7 @@ public sealed partial class FailoverNode
     /// <summary>What a member says on behalf of all when its time has come.</summary>
     private IEnumerable<(Operation Word, TimeSpan After)> PowerReminders(bool isFirst)
     {
-        if (_table.Power.Shot is { } shot) yield return (new Operation.ShotOver(shot.At), ReplicationOptions.ClearAfter(TimeSpan.FromMilliseconds(shot.Milliseconds)));
+        if (_table.Power.Shot is { } shot) yield return (new Operation.ShotOver(shot.At), ReplicationOptions.ExpiryWaitFor(TimeSpan.FromMilliseconds(shot.Milliseconds)));
         if (!isFirst) yield break;
         foreach (var (node, machine) in _table.Power.Machines)
         {

@@ -9,7 +9,7 @@ namespace Membership.Failover;
 public sealed partial class FailoverNode
 {
     private readonly HashSet<ulong> _words = [];                       // numbers of operations that an operator waits for
-    private readonly Queue<(ulong Number, Place Place)> _done = new();   // of these, what this node's disk has
+    private readonly Queue<(ulong Number, LogPosition Place)> _done = new();   // of these, what this node's disk has
 
     /// <summary>An operator waits for the operation of this number.</summary>
     public void OnWord(ulong number) => _words.Add(number);
@@ -18,7 +18,7 @@ public sealed partial class FailoverNode
     public void OnWithdrawn(ulong number) => _words.Remove(number);
 
     /// <summary>An operation of this node is in the table up to a place, and on this node's disk.</summary>
-    public void OnDone(ulong number, Place place, IFailoverEffects effects)
+    public void OnDone(ulong number, LogPosition place, IFailoverEffects effects)
     {
         if (!_words.Contains(number)) return;
         _done.Enqueue((number, place));

@@ -58,8 +58,8 @@ public sealed partial class FailoverNode : ISmallTable
     private bool _isKeeperAway;
     private bool _isKeeperKnown;   // to all members: what it has is in their tables
     private bool _isKnownWhenEmpty;   // by the first rules the others heard that it answers, and not what it has
-    private Place _storedSaid;
-    private Place _place;
+    private LogPosition _storedSaid;
+    private LogPosition _place;
 
     /// <summary>What the keeper was told, or told by itself.</summary>
     /// <param name="StartNumber">Number of its start.</param>
@@ -174,25 +174,25 @@ public sealed partial class FailoverNode : ISmallTable
         ? new Operation.ConfirmAbsence(down.Node, _table.MissingSince(down.Node), _table.Verdict is { } verdict && verdict.QuorateAlone.Contains(down.Node) && !verdict.Flags.Contains("two-node"))
         : operation;
 
-    void IReplicatedTable.GoBy(uint rules)
+    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
-        _owesBeside |= rules != _table.Rules;
-        if (rules != _table.Rules) OweTroubles();
-        if (rules != _table.Rules) OwePower();
-        _table.GoBy(rules, _isLive);
+        _owesBeside |= protocolVersion != _table.Rules;
+        if (protocolVersion != _table.Rules) OweTroubles();
+        if (protocolVersion != _table.Rules) OwePower();
+        _table.GoBy(protocolVersion, _isLive);
     }
 
-    byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => _table.Rules == 0 ? operation.ToArray() : Operation.Read(operation) switch
+    byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => _table.Rules == 0 ? operation.ToArray() : Operation.Read(operation) switch
     {
         Operation.KeeperAnswers or Operation.KeeperChanged { IsThere: true } => new Operation.KeeperAnswers(Held).ToBytes(),   // as it is now
         _ => operation.ToArray(),
     };
 
-    void IReplicatedTable.Judge(QuorumState verdict) => (_table.Verdict, _hasChanged) = (verdict, true);
+    void IReplicatedTable.OnQuorumState(QuorumState quorum) => (_table.Verdict, _hasChanged) = (quorum, true);
 
-    void IReplicatedTable.Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation)
+    void IReplicatedTable.Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
-        _place = _table.Now = place;
+        _place = _table.Now = position;
         if (Operation.Read(operation) is { } understood)
         {
             _retries.Apply(understood, _table);
@@ -206,25 +206,25 @@ public sealed partial class FailoverNode : ISmallTable
         _hasChanged = true;
     }
 
-    void IReplicatedTable.BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear)
+    void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
         SortedDictionary<NodeId, MemberFacts> facts = [];
         List<HeldResource> held = [];
         var isAwaited = false;
         foreach (var member in members)
         {
-            var reader = new StateReader(member.Local.Span) { Rules = member.Rules };
+            var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
             var report = MemberReport.Read(member.Node, ref reader);
-            Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.Rules}");   // it was written by a member that runs the same table
-            facts[member.Node] = report.Facts(member.Boot) with { Means = JudgedAnew(report.Means, members) };
+            Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");   // it was written by a member that runs the same table
+            facts[member.Node] = report.Facts(member.Incarnation) with { Means = JudgedAnew(report.Means, members) };
             held.AddRange(report.Held);
             isAwaited |= report.IsAwaited;
         }
 
-        _table.BeginView(place, facts, held, isClear);
+        _table.BeginView(position, facts, held, earlierLeasesExpired);
         if (isAwaited) _table.AwaitDisks();
         OweTroubles();
-        (_place, _isLive, _hasChanged, _isSuspended, _storedSaid, _returnSaid) = (place, true, true, false, default, 0);
+        (_place, _isLive, _hasChanged, _isSuspended, _storedSaid, _returnSaid) = (position, true, true, false, default, 0);
         _isKeeperKnown |= facts[_self].Keeper == KeeperState.There;
         _met.UnionWith(_table.Members.Keys);
         _isWatchdogSaid = false;
@@ -234,16 +234,16 @@ public sealed partial class FailoverNode : ISmallTable
 
     void IReplicatedTable.Suspend() => _isSuspended = true;
 
-    void IReplicatedTable.Cleared(Place place)
+    void IReplicatedTable.OnEarlierLeasesExpired(LogPosition position)
     {
-        _place = _table.Now = place;
+        _place = _table.Now = position;
         _table.Cleared();
         _hasChanged = true;
     }
 
-    void IReplicatedTable.Parted(Place place)
+    void IReplicatedTable.OnIndefinitePartition(LogPosition position)
     {
-        _place = _table.Now = place;
+        _place = _table.Now = position;
         _table.Parted();
         _hasChanged = true;
     }

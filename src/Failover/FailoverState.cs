@@ -78,7 +78,7 @@ public readonly record struct Absence(NodeId Node, ulong Since);
 public sealed record FailoverState(
     bool IsPrimary,
     bool IsClear,
-    Place Place,
+    LogPosition Place,
     IReadOnlyList<ResourceStatus> Resources,
     IReadOnlyList<NodeId> Standby,
     IReadOnlyList<NodeId> ConfirmedDown,

@@ -18,14 +18,14 @@ public sealed class Forecast
 {
     private readonly byte[] _table;
     private readonly uint _rules;
-    private readonly Place _now;
+    private readonly LogPosition _now;
     private readonly KeyValuePair<NodeId, MemberFacts>[] _members;
     private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections;
 
     internal Forecast(ResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
     {
         Fenced = fenced ?? [];
-        var writer = new StateWriter { Rules = table.Rules };
+        var writer = new StateWriter { ProtocolVersion = table.Rules };
         table.Write(writer);
         (_table, _rules, _now, _members, _sections) = (writer.ToArray(), table.Rules, table.Now, [.. table.Members], new(table.Sections));
         Owners = [.. table.Entries.Where(static entry => entry.Owner is not null).Select(static entry => entry.Owner!.Value).Distinct().Order()];

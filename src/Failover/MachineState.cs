@@ -15,7 +15,7 @@ public sealed record MachineState(NodeId Node, IReadOnlyList<KeyValuePair<NodeId
     public NodeId? Shooter { get; init; }
 
     /// <summary>Where in the order that was decided; names it. Default: nobody switches it off.</summary>
-    public Place ShotAt { get; init; }
+    public LogPosition ShotAt { get; init; }
 
     /// <summary>An operator wants it off.</summary>
     public bool IsWantedOff { get; init; }
@@ -27,7 +27,7 @@ public sealed record MachineState(NodeId Node, IReadOnlyList<KeyValuePair<NodeId
     public bool IsStarting { get; init; }
 
     /// <summary>When it was switched off within the last hour, by where that was decided; at most <see cref="ShotsMax"/>, but for what operators asked for.</summary>
-    public IReadOnlyList<Place> Shots { get; init; } = [];
+    public IReadOnlyList<LogPosition> Shots { get; init; } = [];
 
     /// <summary>So often, and not again within the hour.</summary>
     public const int ShotsMax = MachinePower.ShotsMax;

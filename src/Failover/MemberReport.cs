@@ -48,11 +48,11 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             writer.Flag(held.Runs);
         }
 
-        if (FailedProbes.Count > 0 || writer.Rules > 0) writer.Texts(FailedProbes);
-        if (writer.Rules == 0) return;
+        if (FailedProbes.Count > 0 || writer.ProtocolVersion > 0) writer.Texts(FailedProbes);
+        if (writer.ProtocolVersion == 0) return;
         writer.Texts(Beside ?? []);
         writer.Flag(IsAwaited);
-        if (writer.Rules < ResourceTable.PowerRules) return;
+        if (writer.ProtocolVersion < ResourceTable.PowerRules) return;
         PowerOperations.WriteMeans(writer, Means);
         writer.UInt32(Watchdog);
         writer.Flag(LocksWait);
@@ -67,7 +67,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         for (var left = reader.Count(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--) held.Add(new HeldResource(node, reader.Text(), reader.UInt64(), reader.Flag()));
         var report = new MemberReport(keeper, isLeaving, digest, held);
         if (!reader.IsComplete) report = report with { FailedProbes = reader.Texts() };
-        if (reader.Rules > 0) report = report with { Beside = reader.Texts(), IsAwaited = reader.Flag() };
-        return reader.Rules < ResourceTable.PowerRules ? report : report with { Means = PowerOperations.ReadMeans(ref reader), Watchdog = reader.UInt32(), LocksWait = reader.Flag(), MayHave = reader.Texts() };
+        if (reader.ProtocolVersion > 0) report = report with { Beside = reader.Texts(), IsAwaited = reader.Flag() };
+        return reader.ProtocolVersion < ResourceTable.PowerRules ? report : report with { Means = PowerOperations.ReadMeans(ref reader), Watchdog = reader.UInt32(), LocksWait = reader.Flag(), MayHave = reader.Texts() };
     }
 }

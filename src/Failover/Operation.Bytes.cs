@@ -10,7 +10,7 @@ public abstract partial record Operation
     /// <param name="textAs">What stands there instead of each name and text; null: they do.</param>
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
-        var writer = new StateWriter { TextAs = textAs };
+        var writer = new StateWriter { MapText = textAs };
         if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer)) PowerOperations.Write(writer, this);
         return writer.ToArray();
     }
@@ -142,7 +142,7 @@ public abstract partial record Operation
             12 => new WeighProbes(reader.UInt32()),
             13 => new KeeperAnswers(HeldResource.ReadAll(ref reader)),
             14 => new ConfirmAbsence(reader.Node(), reader.UInt64(), reader.Flag()),
-            15 => new Stored(new Place(reader.UInt64(), reader.UInt64())),
+            15 => new Stored(new LogPosition(reader.UInt64(), reader.UInt64())),
             16 => new StartNumberUsed(reader.Text(), reader.UInt64(), reader.UInt64()),
             40 => new Away(reader.UInt32()),
             41 => new AwayOver(reader.Node(), reader.UInt64()),

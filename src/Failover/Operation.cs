@@ -73,7 +73,7 @@ public abstract partial record Operation
     public sealed record ConfirmAbsence(NodeId Node, ulong Since, bool IsForGood) : Operation;
 
     /// <summary>The sender's disk has the table as it was here, or later. From rules 1 on.</summary>
-    public sealed record Stored(Place Place) : Operation;
+    public sealed record Stored(LogPosition Place) : Operation;
 
     /// <summary>The sender was given a resource by a number that its keeper has seen exceeded: another history of this cluster has used it. From rules 1 on.</summary>
     public sealed record StartNumberUsed(string Name, ulong StartNumber, ulong Highest) : Operation;
@@ -126,13 +126,13 @@ public abstract partial record Operation
     /// <param name="Answer">Of the devices, after it.</param>
     /// <param name="IsForGood">As in <see cref="ConfirmAbsence"/>.</param>
     /// <param name="Reason">A sentence.</param>
-    public sealed record ShotDone(Place Shot, bool HasBegun, PowerAnswer Answer, bool IsForGood, string Reason) : Operation;
+    public sealed record ShotDone(LogPosition Shot, bool HasBegun, PowerAnswer Answer, bool IsForGood, string Reason) : Operation;
 
     /// <summary>The time of a shot is over by the sender's clock, and a margin; whoever decided it has not said how it ended.</summary>
-    public sealed record ShotOver(Place Shot) : Operation;
+    public sealed record ShotOver(LogPosition Shot) : Operation;
 
     /// <summary>An hour has passed since a machine was switched off.</summary>
-    public sealed record ShotForgotten(NodeId Node, Place Shot) : Operation;
+    public sealed record ShotForgotten(NodeId Node, LogPosition Shot) : Operation;
 
     /// <summary>A missing machine is certainly off, or was reset: it runs nothing that it had.</summary>
     /// <param name="Node">Which.</param>

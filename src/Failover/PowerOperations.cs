@@ -107,14 +107,14 @@ internal static class PowerOperations
         return all;
     }
 
-    private static void Begin(StateWriter writer, byte kind, Place place)
+    private static void Begin(StateWriter writer, byte kind, LogPosition place)
     {
         writer.Byte(kind);
         writer.UInt64(place.Era);
         writer.UInt64(place.Step);
     }
 
-    private static Place Place(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    private static LogPosition Place(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
 
     private static uint Time(ref StateReader reader)
     {

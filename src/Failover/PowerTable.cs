@@ -12,7 +12,7 @@ namespace Membership.Failover;
 /// <param name="Milliseconds">After so long nothing of it is under way any more.</param>
 /// <param name="StaysOff">It is not switched on again by itself.</param>
 /// <param name="HasFailed">Its devices did not say "off" in the end. They may still do what they were told, so it is open until its time is over.</param>
-internal sealed record Shot(NodeId Shooter, NodeId Node, ulong Since, Place At, uint Milliseconds, bool StaysOff, bool HasFailed = false);
+internal sealed record Shot(NodeId Shooter, NodeId Node, ulong Since, LogPosition At, uint Milliseconds, bool StaysOff, bool HasFailed = false);
 
 /// <summary>What all members know of the power of one machine.</summary>
 internal sealed class MachinePower
@@ -42,7 +42,7 @@ internal sealed class MachinePower
     public ulong Boot { get; set; }
 
     /// <summary>When it was switched off within the last hour.</summary>
-    public List<Place> Shots { get; } = [];
+    public List<LogPosition> Shots { get; } = [];
 
     /// <summary>How the last attempt ended, a sentence; empty: there was none.</summary>
     public string Outcome { get; set; } = "";
@@ -118,11 +118,11 @@ internal sealed class PowerTable
         return table;
     }
 
-    private static void Write(StateWriter writer, Place place)
+    private static void Write(StateWriter writer, LogPosition place)
     {
         writer.UInt64(place.Era);
         writer.UInt64(place.Step);
     }
 
-    private static Place ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    private static LogPosition ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
 }

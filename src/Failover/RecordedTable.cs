@@ -20,56 +20,56 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : ISmallT
     public IReadOnlyCollection<NodeId> ConfirmedDown => _table.ConfirmedDown;
 
     /// <inheritdoc/>
-    public void GoBy(uint rules)
+    public void SetProtocolVersion(uint protocolVersion)
     {
-        _rules = rules;
-        Tell(DecisionInput.Rules, writer => writer.UInt32(rules));
-        _table.GoBy(rules);
+        _rules = protocolVersion;
+        Tell(DecisionInput.Rules, writer => writer.UInt32(protocolVersion));
+        _table.SetProtocolVersion(protocolVersion);
     }
 
     /// <inheritdoc/>
-    public void Judge(QuorumState verdict)
+    public void OnQuorumState(QuorumState quorum)
     {
-        _verdict = verdict;
-        Tell(DecisionInput.Verdict, writer => DecisionBytes.Write(writer, verdict));
-        _table.Judge(verdict);
+        _verdict = quorum;
+        Tell(DecisionInput.Verdict, writer => DecisionBytes.Write(writer, quorum));
+        _table.OnQuorumState(quorum);
     }
 
     /// <inheritdoc/>
-    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => _table.Rewrite(operation, writtenFor);
+    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => _table.Rewrite(operation, encodedVersion);
 
     /// <inheritdoc/>
-    public void Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation)
+    public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
         var writer = new StateWriter();
-        DecisionBytes.Write(writer, place);
+        DecisionBytes.Write(writer, position);
         writer.Node(sender);
         writer.Blob(operation);
         log.Tell(DecisionInput.Operation, writer.ToArray());
-        _table.Apply(place, sender, operation);
+        _table.Apply(position, sender, operation);
     }
 
     /// <inheritdoc/>
-    public void BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear)
+    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
-        var state = new StateWriter { Rules = _rules };
+        var state = new StateWriter { ProtocolVersion = _rules };
         _table.Write(state);
-        log.Begin(new ViewStep(_rules, log.Sections, state.ToArray(), _verdict!, place, isClear, members));   // a view is judged before it begins
-        _table.BeginView(place, members, isClear);
+        log.Begin(new ViewStep(_rules, log.Sections, state.ToArray(), _verdict!, position, earlierLeasesExpired, members));   // a view is judged before it begins
+        _table.BeginView(position, members, earlierLeasesExpired);
     }
 
     /// <inheritdoc/>
-    public void Cleared(Place place)
+    public void OnEarlierLeasesExpired(LogPosition position)
     {
-        Tell(DecisionInput.Cleared, writer => DecisionBytes.Write(writer, place));
-        _table.Cleared(place);
+        Tell(DecisionInput.Cleared, writer => DecisionBytes.Write(writer, position));
+        _table.OnEarlierLeasesExpired(position);
     }
 
     /// <inheritdoc/>
-    public void Parted(Place place)
+    public void OnIndefinitePartition(LogPosition position)
     {
-        Tell(DecisionInput.Parted, writer => DecisionBytes.Write(writer, place));
-        _table.Parted(place);
+        Tell(DecisionInput.Parted, writer => DecisionBytes.Write(writer, position));
+        _table.OnIndefinitePartition(position);
     }
 
     /// <inheritdoc/>

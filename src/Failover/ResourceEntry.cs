@@ -65,7 +65,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public NodeId? Promised { get; private set; }
 
     /// <summary>Where in the order it was given to its node: that one starts it when enough disks have this.</summary>
-    public Place GivenAt { get; private set; }
+    public LogPosition GivenAt { get; private set; }
 
     /// <summary>Who may run it by what this table says: its owner, or who was promised it.</summary>
     public NodeId? Holder => Owner ?? Promised;
@@ -102,7 +102,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
 
     public string StartText => $"{Spec.Type} {Spec.Settings}";
 
-    public void Start(NodeId owner, ulong startNumber, string why, Place place)
+    public void Start(NodeId owner, ulong startNumber, string why, LogPosition place)
     {
         if (Promised != owner) GivenAt = place;
         (Phase, Owner, StartNumber, StartedAs, Why) = (Phase.Starting, owner, startNumber, StartText, why);
@@ -111,7 +111,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     }
 
     /// <summary>Gives it to the node of what it runs with, before it can start there. Null: it stays here no longer.</summary>
-    public void Promise(NodeId? node, Place place) => (Promised, GivenAt) = (node, place);
+    public void Promise(NodeId? node, LogPosition place) => (Promised, GivenAt) = (node, place);
 
     public void Runs()
     {
@@ -150,7 +150,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         writer.UInt64(StartNumber);
         writer.Text(StartedAs);
         writer.Text(Why);
-        if (writer.Rules == 0) writer.Node(LostWith.Min);
+        if (writer.ProtocolVersion == 0) writer.Node(LostWith.Min);
         else WriteWho(writer);
         writer.Flag(IsStopped);
         writer.Flag(IsHandsOff);
@@ -174,7 +174,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         writer.Flag(IsStopped);
         writer.Flag(IsHandsOff);
         writer.Node(MovedTo ?? default);
-        if (writer.Rules == 0)
+        if (writer.ProtocolVersion == 0)
         {
             writer.Node(Spec.Exclusive ? Owner ?? LostWith.Min : default);
             return;
@@ -188,9 +188,9 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public static ResourceEntry ReadDurable(ref StateReader reader)
     {
         var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsStopped = reader.Flag(), IsHandsOff = reader.Flag(), MovedTo = NodeOrNull(ref reader) };
-        if (reader.Rules > 0) (entry.IsRemoved, entry.IsNew) = (reader.Flag(), reader.Flag());
-        entry.LostWith.UnionWith(reader.Rules > 0 ? reader.Nodes() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
-        if (reader.Rules >= QuorumOptions.ThirdRules) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
+        if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.Flag(), reader.Flag());
+        entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.Nodes() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
+        if (reader.ProtocolVersion >= QuorumOptions.ThirdRules) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
         return entry;
     }
 
@@ -200,7 +200,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         var phase = reader.Byte();
         if (phase > (byte)Phase.Stopping) reader.Fail();
         (entry.Phase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.UInt64(), reader.Text(), reader.Text());
-        if (reader.Rules > 0) entry.ReadWho(ref reader);
+        if (reader.ProtocolVersion > 0) entry.ReadWho(ref reader);
         else if (NodeOrNull(ref reader) is { } lost) entry.LostWith.Add(lost);
         (entry.IsStopped, entry.IsHandsOff) = (reader.Flag(), reader.Flag());
         entry.MovedTo = NodeOrNull(ref reader);

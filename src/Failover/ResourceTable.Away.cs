@@ -17,7 +17,7 @@ internal readonly record struct Away(ulong Boot, uint Milliseconds);
 internal sealed partial class ResourceTable
 {
     private readonly SortedDictionary<NodeId, Away> _away = [];
-    private readonly Dictionary<NodeId, Place> _awaySaid = [];   // in this view
+    private readonly Dictionary<NodeId, LogPosition> _awaySaid = [];   // in this view
 
     /// <summary>Nodes without a daemon whose resources go on.</summary>
     public IReadOnlyDictionary<NodeId, Away> WhoIsAway => _away;

@@ -9,7 +9,7 @@ internal sealed partial class ResourceTable
     /// <summary>All of it as users see it.</summary>
     /// <param name="isLive">Its view decides.</param>
     /// <param name="place">Where in the order it stands.</param>
-    public FailoverState Describe(bool isLive, Place place) => new(
+    public FailoverState Describe(bool isLive, LogPosition place) => new(
         isLive,
         isLive && IsClear,
         place,

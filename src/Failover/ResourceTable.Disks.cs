@@ -10,23 +10,23 @@ namespace Membership.Failover;
 /// </content>
 internal sealed partial class ResourceTable
 {
-    private readonly Dictionary<NodeId, Place> _stored = [];   // up to where each member's disk has this table
+    private readonly Dictionary<NodeId, LogPosition> _stored = [];   // up to where each member's disk has this table
 
     /// <summary>Where in the order something came last that waits for disks: what must never run twice was given, or an operator said something. Default: nothing did in this view.</summary>
-    public Place LastAwaited { get; private set; }
+    public LogPosition LastAwaited { get; private set; }
 
     /// <summary>The disks that the start of a resource waits for, of which it needs one at least; empty: it may start.</summary>
     public IReadOnlyList<NodeId> AwaitedDisks(ResourceEntry entry) =>
         Rules == 0 || !entry.Spec.Exclusive || entry is not { Phase: Phase.Starting, Owner: { } owner } ? [] : AwaitedDisks(entry.GivenAt, owner);
 
     /// <summary>Whoever goes on without this node knows what it was told to be done at this place, also after a start from disk.</summary>
-    public bool IsKept(NodeId node, Place place) => AwaitedDisks(place, node).Count == 0;
+    public bool IsKept(NodeId node, LogPosition place) => AwaitedDisks(place, node).Count == 0;
 
     /// <summary>What was ordered before this view waits for disks still.</summary>
     public void AwaitDisks() => LastAwaited = Now;
 
     /// <summary>Members without whose disks nobody can rely on it that a word about this node, ordered at this place, is known to whoever acts next.</summary>
-    private List<NodeId> AwaitedDisks(Place said, NodeId owner)
+    private List<NodeId> AwaitedDisks(LogPosition said, NodeId owner)
     {
         List<NodeId> awaited = [.. Members.Keys.Where(node => !HasStored(node, said))];
         if (awaited.Contains(owner)) return [owner];
@@ -34,7 +34,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>The disk of a member has what was ordered at this place.</summary>
-    private bool HasStored(NodeId member, Place said) => _stored.TryGetValue(member, out var stored) && !said.IsAfter(stored);
+    private bool HasStored(NodeId member, LogPosition said) => _stored.TryGetValue(member, out var stored) && !said.IsAfter(stored);
 
     /// <summary>These members, with all that are absent and the witness, would be quorate. In mode two-node one alone is, and starts nothing exclusive then.</summary>
     private bool CanForget(List<NodeId> members) =>
@@ -53,7 +53,7 @@ internal sealed partial class ResourceTable
         return others >= verdict.Needed || (verdict.Flags.Contains("tie-breaker") && others * 2 == verdict.Expected);
     }
 
-    private void NoteStored(NodeId node, Place place)
+    private void NoteStored(NodeId node, LogPosition place)
     {
         if (!_stored.TryGetValue(node, out var before) || place.IsAfter(before)) _stored[node] = place;
     }

@@ -11,10 +11,10 @@ internal sealed partial class ResourceTable
     private const int RoundsMax = 16;
 
     /// <summary>A table that knows the same and belongs to whoever asked for it.</summary>
-    public static ResourceTable Copy(ReadOnlySpan<byte> written, uint rules, Place now, QuorumState verdict, IEnumerable<KeyValuePair<NodeId, MemberFacts>> members, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> sections)
+    public static ResourceTable Copy(ReadOnlySpan<byte> written, uint rules, LogPosition now, QuorumState verdict, IEnumerable<KeyValuePair<NodeId, MemberFacts>> members, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> sections)
     {
         var copy = new ResourceTable { Rules = rules, Now = now, Verdict = verdict };
-        var reader = new StateReader(written) { Rules = rules };
+        var reader = new StateReader(written) { ProtocolVersion = rules };
         copy.Read(ref reader);
         foreach (var (node, facts) in members) copy.Members.Add(node, facts);
         foreach (var (digest, section) in sections) copy._sections.Add(digest, section);
@@ -35,7 +35,7 @@ internal sealed partial class ResourceTable
         foreach (var node in members) Members.TryAdd(node, new MemberFacts(0, KeeperState.There, false, Digest) { Beside = [] });
         var held = _entries.Where(entry => entry.Owner is { } owner && Members.ContainsKey(owner)).Select(static entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, entry.Phase == Phase.Running));
         Verdict = verdict;
-        BeginView(new Place(Now.Era + 1, 0), new SortedDictionary<NodeId, MemberFacts>(Members), [.. held], isClear: false);
+        BeginView(new LogPosition(Now.Era + 1, 0), new SortedDictionary<NodeId, MemberFacts>(Members), [.. held], isClear: false);
         WaitForOthers(verdict);
         List<FencingForecast> fenced = [];
         foreach (var node in lost)

@@ -9,7 +9,7 @@ internal sealed partial class ResourceTable
     public void Write(StateWriter writer)
     {
         Write(writer, _entries, _confirmedDown, entry => entry.Write(writer));
-        if (writer.Rules >= PowerRules) Power.Write(writer, isDurable: false);
+        if (writer.ProtocolVersion >= PowerRules) Power.Write(writer, isDurable: false);
     }
 
     /// <summary>Replaces all by what was written; keeps what it has where that makes no sense.</summary>
@@ -18,8 +18,8 @@ internal sealed partial class ResourceTable
     /// <summary>What operators said, the section in force, and where things were that must never run twice: all that has to outlive a stop of all nodes. What an operator vouched for does not: who starts asks anew.</summary>
     public void WriteDurable(StateWriter writer)
     {
-        Write(writer, [.. _entries.Where(entry => !entry.IsRemoved || (writer.Rules > 0 && entry.MayRun))], writer.Rules > 0 ? _goneForGood : _confirmedDown, entry => entry.WriteDurable(writer, IsWithAbsentDaemon(entry)));
-        if (writer.Rules >= PowerRules) Power.Write(writer, isDurable: true);
+        Write(writer, [.. _entries.Where(entry => !entry.IsRemoved || (writer.ProtocolVersion > 0 && entry.MayRun))], writer.ProtocolVersion > 0 ? _goneForGood : _confirmedDown, entry => entry.WriteDurable(writer, IsWithAbsentDaemon(entry)));
+        if (writer.ProtocolVersion >= PowerRules) Power.Write(writer, isDurable: true);
     }
 
     /// <summary>As <see cref="Read(ref StateReader)"/>, of what was written by <see cref="WriteDurable"/>.</summary>
@@ -32,7 +32,7 @@ internal sealed partial class ResourceTable
         writer.UInt64(Digest);
         writer.Nodes(_standby);
         writer.Nodes(down);
-        if (writer.Rules > 0)
+        if (writer.ProtocolVersion > 0)
         {
             writer.Nodes(_goneForGood);
             WriteAway(writer);
@@ -40,17 +40,17 @@ internal sealed partial class ResourceTable
 
         writer.UInt16((ushort)entries.Count);
         entries.ForEach(write);
-        if (writer.Rules > 0) _absences.Write(writer);
+        if (writer.ProtocolVersion > 0) _absences.Write(writer);
     }
 
     private void Read(ref StateReader reader, ReadEntry read)
     {
         var (digest, standby, confirmedDown) = (reader.UInt64(), reader.Nodes(), reader.Nodes());
-        var (goneForGood, away) = reader.Rules > 0 ? (reader.Nodes(), ReadAway(ref reader)) : ([], []);
+        var (goneForGood, away) = reader.ProtocolVersion > 0 ? (reader.Nodes(), ReadAway(ref reader)) : ([], []);
         List<ResourceEntry> entries = [];
         for (var left = reader.Count(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
-        var absences = reader.Rules > 0 ? Absences.Read(ref reader) : new Absences();
-        var power = reader.Rules >= PowerRules ? PowerTable.Read(ref reader) : new PowerTable();
+        var absences = reader.ProtocolVersion > 0 ? Absences.Read(ref reader) : new Absences();
+        var power = reader.ProtocolVersion >= PowerRules ? PowerTable.Read(ref reader) : new PowerTable();
         if (Relations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.Fail();
         if (reader.HasFailed) return;
         (_absences, Power) = (absences, power);

@@ -61,7 +61,7 @@ internal sealed partial class ResourceTable
     private Dictionary<NodeId, HashSet<string>> _failedProbes = [];   // as they count
     private Relations _relations = new([]);
     private ulong _starts;
-    private Place _place;   // where the view began
+    private LogPosition _place;   // where the view began
 
     public IReadOnlyList<ResourceEntry> Entries => _entries;
 
@@ -71,7 +71,7 @@ internal sealed partial class ResourceTable
     public uint Rules { get; private set; }
 
     /// <summary>Where in the order it stands.</summary>
-    public Place Now { get; set; }
+    public LogPosition Now { get; set; }
 
     /// <summary>What quorum says of the view.</summary>
     public QuorumState? Verdict { get; set; }
@@ -131,7 +131,7 @@ internal sealed partial class ResourceTable
     /// <param name="members">What is known of each.</param>
     /// <param name="held">What the members' keepers have.</param>
     /// <param name="isClear">Nobody outside the view holds anything.</param>
-    public void BeginView(Place place, SortedDictionary<NodeId, MemberFacts> members, IReadOnlyList<HeldResource> held, bool isClear)
+    public void BeginView(LogPosition place, SortedDictionary<NodeId, MemberFacts> members, IReadOnlyList<HeldResource> held, bool isClear)
     {
         (_place, Now, _starts, IsClear, IsParted) = (place, place, 0, isClear, false);
         Members.Clear();

@@ -32,26 +32,26 @@ internal sealed record CommandLine
     /// <exception cref="StartException">An argument is invalid (exit code 64). The message names it and points to the correct usage.</exception>
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
-        var line = new CommandLine();
+        var options = new CommandLine();
         for (var i = 0; i < arguments.Count; i++)
         {
-            var (name, attached) = arguments[i].Split('=', 2) is [var left, var right] ? (left, right) : (arguments[i], null);
-            if (attached is not null && name is not "--dir") throw Usage($"unknown option {arguments[i]}");
-            line = name switch
+            var (name, inlineValue) = arguments[i].Split('=', 2) is [var left, var right] ? (left, right) : (arguments[i], null);
+            if (inlineValue is not null && name is not "--dir") throw UsageError($"unknown option {arguments[i]}");
+            options = name switch
             {
-                "--dir" => line with { Directory = DirectoryOf(attached ?? (++i < arguments.Count ? arguments[i] : "")) },
-                "--idle-exit" => line with { IdleExit = true },
-                "--version" => line with { ShowVersion = true },
-                "--help" or "-h" => line with { ShowHelp = true },
-                _ => throw Usage($"unknown option {name}"),
+                "--dir" => options with { Directory = ParseDirectory(inlineValue ?? (++i < arguments.Count ? arguments[i] : "")) },
+                "--idle-exit" => options with { IdleExit = true },
+                "--version" => options with { ShowVersion = true },
+                "--help" or "-h" => options with { ShowHelp = true },
+                _ => throw UsageError($"unknown option {name}"),
             };
         }
 
-        return line;
+        return options;
     }
 
-    private static string DirectoryOf(string value) =>
-        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal) ? throw Usage("--dir requires a directory") : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
+    private static string ParseDirectory(string value) =>
+        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal) ? throw UsageError("--dir requires a directory") : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
 
-    private static StartException Usage(string text) => new(ExitCode.Usage, $"membership-keeper: {text}. See membership-keeper --help.");
+    private static StartException UsageError(string text) => new(ExitCode.Usage, $"membership-keeper: {text}. See membership-keeper --help.");
 }

@@ -6,7 +6,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper;
 
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
-internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns probes, PowerOrders power, KeeperLog log)
+internal sealed class DaemonServer(Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, KeeperLog log)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int EventsMax = 4096;
@@ -22,17 +22,17 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
     /// <summary>Accepts connections until cancelled, then waits until their queued events have been sent.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        List<Task> served = [];
+        List<Task> connections = [];
         try
         {
             while (true)
             {
                 var socket = await listener.AcceptAsync(cancellationToken);
-                served.RemoveAll(static connection => connection.IsCompleted);
+                connections.RemoveAll(static connection => connection.IsCompleted);
                 if (Interlocked.Increment(ref _connections) <= ConnectionsMax)
                 {
-                    served.Add(ServeAsync(socket, cancellationToken));
-                    served[^1].LogOnFailure("serving a daemon connection");   // Not fatal: the daemon reconnects.
+                    connections.Add(ServeAsync(socket, cancellationToken));
+                    connections[^1].LogOnFailure("serving a daemon connection");   // Not fatal: the daemon reconnects.
                 }
                 else
                 {
@@ -43,7 +43,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         }
         finally
         {
-            await Task.WhenAll(served);
+            await Task.WhenAll(connections);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         }
         catch (InvalidDataException e)
         {
-            log.Say($"closed a daemon connection: {e.Message}");
+            log.WriteLine($"closed a daemon connection: {e.Message}");
             events.Writer.TryWrite(new KeeperEvent.Rejected(e.Message));
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
@@ -69,7 +69,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         finally
         {
             events.Writer.TryComplete();
-            power.Lose(events.Writer);
+            fencing.OnDisconnected(events.Writer);
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Interlocked.Decrement(ref _connections);
         }
@@ -80,9 +80,9 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
-            else if (command is KeeperCommand.Probe probe) probes.AnswerAsync(probe, events).LogOnFailure("a probe");   // Not awaited: a probe can take seconds.
-            else if (command is KeeperCommand.Power order && holdings.Obeys(events)) power.AnswerAsync(order, events).LogOnFailure("a fencing operation");
-            else holdings.Obey(command, events);
+            else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");   // Not awaited: a probe can take seconds.
+            else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events)) fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
+            else resources.HandleCommand(command, events);
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class DaemonServer(Socket listener, Holdings holdings, ProbeRuns
     {
         try
         {
-            await foreach (var told in events.ReadAllAsync()) await stream.WriteAsync(KeeperJson.Line(told));
+            await foreach (var keeperEvent in events.ReadAllAsync()) await stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent));
             stream.Socket.Shutdown(SocketShutdown.Both);
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)

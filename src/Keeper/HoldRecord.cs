@@ -22,14 +22,14 @@ internal sealed record HoldRecord(string Name, ulong Hold, string Type, string S
 internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldRecord> Holds)
 {
     /// <summary>The kernel's ID of the current boot.</summary>
-    public static string ThisBoot { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
+    public static string CurrentBootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Creates the file contents for the currently held resources.</summary>
     /// <remarks>The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count, so that the next keeper does not treat those resources as covered by the current lease.</remarks>
     /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started.</param>
-    /// <param name="answered">The number of lease expiries that the keeper has handled so far.</param>
-    public static HoldFile Of(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long answered) =>
-        new(ThisBoot, held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running).Select(static each => each.Breaks).Append(answered).Min(), [.. held.Select(static each => each.Record)]);
+    /// <param name="handledExpiries">The number of lease expiries that the keeper has handled so far.</param>
+    public static HoldFile Create(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long handledExpiries) =>
+        new(CurrentBootId, held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running).Select(static each => each.Breaks).Append(handledExpiries).Min(), [.. held.Select(static each => each.Record)]);
 
     /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
     /// <exception cref="StartException">The file cannot be read or parsed (exit code 74).</exception>
@@ -37,8 +37,8 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     {
         try
         {
-            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), HoldJsonContext.Default.HoldFile) is { } file && file.Boot == ThisBoot) return file;
-            return new HoldFile(ThisBoot, 0, []);
+            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), HoldJsonContext.Default.HoldFile) is { } file && file.Boot == CurrentBootId) return file;
+            return new HoldFile(CurrentBootId, 0, []);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {

@@ -21,12 +21,12 @@ internal sealed class KeeperLog
 
     public KeeperLog(TextWriter target)
     {
-        _writer = new Thread(() => Write(target)) { IsBackground = true, Name = "log" };
+        _writer = new Thread(() => RunWriter(target)) { IsBackground = true, Name = "log" };
         _writer.Start();
     }
 
     /// <summary>Queues one log message.</summary>
-    public void Say(string text) => _lines.Writer.TryWrite(text);
+    public void WriteLine(string text) => _lines.Writer.TryWrite(text);
 
     /// <summary>Closes the log and waits up to one second for queued lines to be written.</summary>
     public void Close()
@@ -35,7 +35,7 @@ internal sealed class KeeperLog
         _writer.Join(TimeSpan.FromSeconds(1));
     }
 
-    private void Write(TextWriter target)
+    private void RunWriter(TextWriter target)
     {
         while (_lines.Reader.WaitToReadAsync().AsTask().GetAwaiter().GetResult())
         {
@@ -43,7 +43,7 @@ internal sealed class KeeperLog
             {
                 try
                 {
-                    target.WriteLine(OneLine.Of(line.ReplaceLineEndings(" "), LineMax));
+                    target.WriteLine(OneLine.Sanitize(line.ReplaceLineEndings(" "), LineMax));
                 }
                 catch (IOException)
                 {

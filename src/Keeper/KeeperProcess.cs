@@ -17,51 +17,51 @@ internal static class KeeperProcess
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode EverybodysFile = OwnerFile | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+    private const UnixFileMode WorldWritableFile = OwnerFile | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
     private const string LockName = "lock";
     private const string StateName = "held.json";
     private const string WatchdogName = "watchdog.json";
     private const int Backlog = 16;
 
-    private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan IdleLook = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdlePollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long the shutdown waits for the daemon to read the last events.</summary>
-    private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs the keeper until it shuts down, and returns the process exit code.</summary>
     /// <param name="watchdogs">Opens the watchdog devices that can reset this host.</param>
     /// <exception cref="StartException">The keeper cannot use its directory.</exception>
-    public static async Task<int> RunAsync(CommandLine line, IWatchdogs watchdogs)
+    public static async Task<int> RunAsync(CommandLine options, IWatchdogProvider watchdogs)
     {
         // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
         {
-            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) Posix.KeepFromChildren(descriptor);
+            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) Posix.SetCloseOnExec(descriptor);
         }
 
         var log = new KeeperLog(Console.Error);
-        if (!Posix.TryBecomeSubreaper()) log.Say($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Posix.Describe(Posix.Errno)}");
+        if (!Posix.TryBecomeSubreaper()) log.WriteLine($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Posix.Describe(Posix.Errno)}");
         var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var failures = BackgroundTasks.Watch(failure =>
         {
             var outcome = failure.IsFatal ? "the keeper exits, and the next keeper adopts its resources" : "the keeper keeps running";
-            log.Say($"{failure.Work} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
+            log.WriteLine($"{failure.Work} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
             if (failure.IsFatal) fatal.TrySetResult(ExitCode.Internal);
         });
         try
         {
-            Directory.CreateDirectory(line.Directory, OwnerOnly);
+            Directory.CreateDirectory(options.Directory, OwnerOnly);
             // The directory lock and the lease page are never disposed: background threads use them until the process exits.
-            var taken = Take(line.Directory);
-            var page = LeasePage.Create(KeeperDirectory.Lease(line.Directory));
-            var code = await await Task.WhenAny(ServeAsync(line, page, watchdogs, log), fatal.Task);
-            GC.KeepAlive(taken);
+            var directoryLock = LockDirectory(options.Directory);
+            var page = LeasePage.Create(KeeperDirectory.GetLeasePath(options.Directory));
+            var code = await await Task.WhenAny(ServeAsync(options, page, watchdogs, log), fatal.Task);
+            GC.KeepAlive(directoryLock);
             return code;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot use directory {line.Directory}: {e.Message}");
+            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot use directory {options.Directory}: {e.Message}");
         }
         finally
         {
@@ -69,69 +69,69 @@ internal static class KeeperProcess
         }
     }
 
-    private static async Task<int> ServeAsync(CommandLine line, LeasePage page, IWatchdogs watchdogs, KeeperLog log)
+    private static async Task<int> ServeAsync(CommandLine options, LeasePage page, IWatchdogProvider watchdogs, KeeperLog log)
     {
-        using var end = new CancellationTokenSource();
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        void Leave(PosixSignalContext signal)
+        using var shutdown = new CancellationTokenSource();
+        var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        void OnStopSignal(PosixSignalContext signal)
         {
             signal.Cancel = true;
-            asked.TrySetResult();
+            stopRequested.TrySetResult();
         }
 
-        using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Leave);
-        using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Leave);
-        var manager = ServiceManager.OfThisProcess((state, why) => log.Say($"cannot send {state} to systemd: {why}"));
-        var feeding = FeedWatchdogAsync(manager, end.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
+        using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
+        using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
+        var manager = ServiceManager.FromEnvironment((state, reason) => log.WriteLine($"cannot send {state} to systemd: {reason}"));
+        var feeding = FeedWatchdogAsync(manager, shutdown.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
         feeding.StopOnFailure("feeding the service manager's watchdog");
-        var stateFile = Path.Combine(line.Directory, StateName);
-        var earlier = HoldFile.Read(stateFile);
-        var lease = new LeaseWatch(page, earlier.Breaks);
-        var children = new Children();
-        var cards = new Cards();
-        var questions = new MachineQuestions(Path.Combine(line.Directory, "watchdog.answer"), children);
-        var guard = new MachineGuard(watchdogs, new DescriptorStore(manager, questions.KeptDescriptorsAsync), questions.PausedByAsync, Path.Combine(line.Directory, WatchdogName), log);
-        var holdings = new Holdings(stateFile, lease, new ResourceTypes(line.Directory, page, lease, cards, children, log), new Lookout(line.Directory, cards, children, log), guard, log);
+        var stateFile = Path.Combine(options.Directory, StateName);
+        var previousState = HoldFile.Read(stateFile);
+        var lease = new LeaseMonitor(page, previousState.Breaks);
+        var children = new ChildProcesses();
+        var interfaces = new InterfaceMonitor();
+        var hostQueries = new HostQueries(Path.Combine(options.Directory, "watchdog.answer"), children);
+        var watchdog = new WatchdogController(watchdogs, new DescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync, Path.Combine(options.Directory, WatchdogName), log);
+        var resources = new HeldResources(stateFile, lease, new ResourceFactory(options.Directory, page, lease, interfaces, children, log), new UnmanagedResourceScanner(options.Directory, interfaces, children, log), watchdog, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
-        guard.Start(DescriptorStore.Take(), () => !lease.IsOver, () => !holdings.HasExclusive || lease.IsUnlimited);
-        var power = new PowerOrders(line.Directory, lease, children, log);
-        await power.EndEarlierAsync();
-        await holdings.AdoptAsync(earlier.Holds);
-        lease.Start(() => !holdings.IsEmpty || power.IsLeased, holdings.LetGo);
+        watchdog.Start(DescriptorStore.GetInherited(), () => !lease.IsExpired, () => !resources.HasExclusive || lease.IsUnlimited);
+        var fencing = new FenceExecutor(options.Directory, lease, children, log);
+        await fencing.KillOrphansAsync();
+        await resources.AdoptAsync(previousState.Holds);
+        lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.ForceStopAll);
 
-        using var listener = Listen(KeeperDirectory.Socket(line.Directory), OwnerFile);
-        if (TryListen(KeeperDirectory.Commands(line.Directory), log) is { } commands) new CommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
-        log.Say($"listening in {line.Directory}");
-        var server = new DaemonServer(listener, holdings, new ProbeRuns(children), power, log);
-        var serving = server.RunAsync(end.Token);
-        var idle = line.IdleExit ? IdleAsync(() => holdings.IsEmpty && !power.IsLeased && !server.IsConnected, end.Token) : Task.Delay(Timeout.Infinite, end.Token);
+        using var listener = Listen(KeeperDirectory.GetSocketPath(options.Directory), OwnerFile);
+        if (TryListen(KeeperDirectory.GetCommandSocketPath(options.Directory), log) is { } commands) new LockCommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
+        log.WriteLine($"listening in {options.Directory}");
+        var server = new DaemonServer(listener, resources, new ProbeRunner(children), fencing, log);
+        var serving = server.RunAsync(shutdown.Token);
+        var idle = options.IdleExit ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token) : Task.Delay(Timeout.Infinite, shutdown.Token);
         idle.StopOnFailure("waiting for the keeper to become idle");
-        if (await Task.WhenAny(serving, idle, asked.Task) == serving) await serving;
-        var isForGood = asked.Task.IsCompleted && await JobAsync(line.Directory, children) == UnitJob.Stop;
-        if (isForGood)
+        if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
+        var isPermanent = stopRequested.Task.IsCompleted && await QueryUnitJobAsync(options.Directory, children) == UnitJob.Stop;
+        if (isPermanent)
         {
-            log.Say("stopping: resources are being handed over to other nodes");
-            await holdings.GiveBackAsync();
-            await holdings.LeaveSystemdAsync();
+            log.WriteLine("stopping: resources are being handed over to other nodes");
+            await resources.HandOverAsync();
+            await resources.RemoveDropInsAsync();
         }
 
-        await power.EndAsync();
-        await guard.LeaveAsync(isForGood);
-        await end.CancelAsync();
-        await Task.WhenAny(serving, Task.Delay(FarewellMax));
+        await fencing.ShutDownAsync();
+        await watchdog.ShutDownAsync(isPermanent);
+        await shutdown.CancelAsync();
+        await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout));
         await feeding;
-        log.Say(holdings.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
+        log.WriteLine(resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 
     /// <summary>Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper adopts the resources.</summary>
     private static async Task FeedWatchdogAsync(ServiceManager manager, CancellationToken cancellationToken)
     {
-        if (manager.WatchdogPace is not { } pace) return;
-        using var timer = new PeriodicTimer(pace);
+        if (manager.WatchdogInterval is not { } interval) return;
+        using var timer = new PeriodicTimer(interval);
         try
         {
-            do manager.Alive();
+            do manager.NotifyAlive();
             while (await timer.WaitForNextTickAsync(cancellationToken));
         }
         catch (OperationCanceledException)
@@ -141,13 +141,13 @@ internal static class KeeperProcess
     }
 
     /// <summary>Queries whether systemd is stopping or restarting the keeper. If the query fails (for example, /run is full), resources keep running.</summary>
-    private static async Task<UnitJob> JobAsync(string directory, Children children)
+    private static async Task<UnitJob> QueryUnitJobAsync(string directory, ChildProcesses children)
     {
         string[] environment = [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}")];
         try
         {
-            using var answers = new AnswerPipe(Path.Combine(directory, "systemd.answer"));
-            return await UnitJobs.AskAsync(async command => await answers.AskAsync(children, new ProgramStart(command, "/", environment), UnitJobs.CommandMax) is ({ IsSuccess: true }, var text) ? text : null);
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "systemd.answer"));
+            return await UnitJobs.QueryAsync(async command => await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobs.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null);
         }
         catch (ResourceException)
         {
@@ -156,7 +156,7 @@ internal static class KeeperProcess
     }
 
     /// <summary>Takes the exclusive lock on the keeper's directory. The kernel releases it when the process exits.</summary>
-    private static FileStream Take(string directory)
+    private static FileStream LockDirectory(string directory)
     {
         var path = Path.Combine(directory, LockName);
         try
@@ -174,11 +174,11 @@ internal static class KeeperProcess
     {
         try
         {
-            return Listen(path, EverybodysFile);
+            return Listen(path, WorldWritableFile);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            log.Say($"cannot supervise mbr lock run commands: cannot listen on {path}: {e.Message}");
+            log.WriteLine($"cannot supervise mbr lock run commands: cannot listen on {path}: {e.Message}");
             return null;
         }
     }
@@ -193,13 +193,13 @@ internal static class KeeperProcess
         return listener;
     }
 
-    /// <summary>Completes when the keeper has been idle for <see cref="IdleLimit"/>.</summary>
-    private static async Task IdleAsync(Func<bool> isIdle, CancellationToken cancellationToken)
+    /// <summary>Completes when the keeper has been idle for <see cref="IdleTimeout"/>.</summary>
+    private static async Task WaitUntilIdleAsync(Func<bool> isIdle, CancellationToken cancellationToken)
     {
         var since = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(since) < IdleLimit)
+        while (TimeProvider.System.GetElapsedTime(since) < IdleTimeout)
         {
-            await Task.Delay(IdleLook, cancellationToken);
+            await Task.Delay(IdlePollInterval, cancellationToken);
             if (!isIdle()) since = TimeProvider.System.GetTimestamp();
         }
     }

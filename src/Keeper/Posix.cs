@@ -29,7 +29,7 @@ internal static unsafe partial class Posix
     public const int Eaddrnotavail = 99;
 
     /// <summary>Flags for <see cref="SetSpawnFlags"/> that reset signal handlers and the signal mask, and start a new session.</summary>
-    public const short SpawnFresh = 0x4 | 0x8 | 0x80;
+    public const short SpawnResetSignalsAndSession = 0x4 | 0x8 | 0x80;
 
     /// <summary>A buffer size large enough for <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> in any C library.</summary>
     public const int OpaqueBytes = 1024;
@@ -40,22 +40,22 @@ internal static unsafe partial class Posix
     private const int CloseOnExecFlag = 1;
     private const int AnyChild = 0;
     private const int Exited = 4;
-    private const int LeaveIt = 0x01000000;
+    private const int WaitNoReap = 0x01000000;
     private const int SignalInfoBytes = 128;
     private const int SignalInfoProcessOffset = 16;
     private const int NetlinkFamily = 16;
     private const int RawSocket = 3;
-    private const int CurrentFolder = -100;
+    private const int CurrentDirectory = -100;
     private const int StatusBytes = 256;
     private const int StatusOwnerOffset = 20;
     private const int StatusModeOffset = 28;
     private const int StatusInodeOffset = 32;
     private const int StatusMajorOffset = 136;   // stx_dev_major; stx_dev_minor follows it.
-    private const uint InodeAsked = 0x100;
-    private const uint KindModeAndOwnerAsked = 0x1 | 0x2 | 0x8;
-    private const int KindBits = 0xF000;
-    private const int OrdinaryFile = 0x8000;
-    private const int OfDescriptor = 0x1000;   // AT_EMPTY_PATH: statx(2) examines the descriptor itself.
+    private const uint StatxInodeMask = 0x100;
+    private const uint StatxTypeModeOwnerMask = 0x1 | 0x2 | 0x8;
+    private const int FileTypeBits = 0xF000;
+    private const int RegularFile = 0x8000;
+    private const int AtEmptyPath = 0x1000;   // AT_EMPTY_PATH: statx(2) examines the descriptor itself.
     private const nint PidfdSendSignal = 424;
     private const nint PidfdOpen = 434;
 
@@ -64,7 +64,7 @@ internal static unsafe partial class Posix
     {
         public int Descriptor;
         public short Events;
-        public short Returned;
+        public short ReturnedEvents;
     }
 
     /// <summary>The errno of the last native call on this thread.</summary>
@@ -77,13 +77,13 @@ internal static unsafe partial class Posix
     public static bool TryBecomeSubreaper() => Prctl(PrSetChildSubreaper, 1, 0, 0, 0) == 0;
 
     /// <summary>Marks a file descriptor close-on-exec, so that child processes do not inherit it.</summary>
-    public static void KeepFromChildren(int descriptor) => _ = Control(descriptor, SetDescriptorFlags, CloseOnExecFlag);
+    public static void SetCloseOnExec(int descriptor) => _ = Fcntl(descriptor, SetDescriptorFlags, CloseOnExecFlag);
 
     /// <summary>Waits until a child exits and returns its PID without reaping it. Returns 0 if there are no children.</summary>
     public static int WaitForAnyChild()
     {
         var info = stackalloc byte[SignalInfoBytes];
-        while (WaitId(AnyChild, 0, info, Exited | LeaveIt) != 0)
+        while (WaitId(AnyChild, 0, info, Exited | WaitNoReap) != 0)
         {
             if (Errno != Eintr) return 0;
         }
@@ -122,20 +122,20 @@ internal static unsafe partial class Posix
 
     /// <summary>Returns a directory's device and inode numbers as a string. It is unique on this host, across mount namespaces, while the directory exists.</summary>
     /// <exception cref="IOException">The directory does not exist.</exception>
-    public static string Identity(string folder)
+    public static string GetDirectoryId(string directory)
     {
-        var found = stackalloc byte[StatusBytes];
-        if (Status(CurrentFolder, folder, 0, InodeAsked, found) != 0) throw new IOException($"{folder}: {Describe(Errno)}");
-        return $"{*(uint*)(found + StatusMajorOffset):x}_{*(uint*)(found + StatusMajorOffset + sizeof(uint)):x}_{*(ulong*)(found + StatusInodeOffset):x}";
+        var buffer = stackalloc byte[StatusBytes];
+        if (Statx(CurrentDirectory, directory, 0, StatxInodeMask, buffer) != 0) throw new IOException($"{directory}: {Describe(Errno)}");
+        return $"{*(uint*)(buffer + StatusMajorOffset):x}_{*(uint*)(buffer + StatusMajorOffset + sizeof(uint)):x}_{*(ulong*)(buffer + StatusInodeOffset):x}";
     }
 
     /// <summary>Returns the owner and permissions of an open file, or null if it is not a regular file.</summary>
-    public static (uint Owner, UnixFileMode Mode)? OwnerAndMode(int descriptor)
+    public static (uint Owner, UnixFileMode Mode)? GetOwnerAndMode(int descriptor)
     {
-        var found = stackalloc byte[StatusBytes];
-        if (Status(descriptor, "", OfDescriptor, KindModeAndOwnerAsked, found) != 0) return null;
-        var mode = *(ushort*)(found + StatusModeOffset);
-        return (mode & KindBits) == OrdinaryFile ? (*(uint*)(found + StatusOwnerOffset), (UnixFileMode)(mode & ~KindBits)) : null;
+        var buffer = stackalloc byte[StatusBytes];
+        if (Statx(descriptor, "", AtEmptyPath, StatxTypeModeOwnerMask, buffer) != 0) return null;
+        var mode = *(ushort*)(buffer + StatusModeOffset);
+        return (mode & FileTypeBits) == RegularFile ? (*(uint*)(buffer + StatusOwnerOffset), (UnixFileMode)(mode & ~FileTypeBits)) : null;
     }
 
     /// <summary>Creates a close-on-exec pipe. Returns false on failure.</summary>
@@ -148,7 +148,7 @@ internal static unsafe partial class Posix
     }
 
     /// <summary>Sets a pipe's capacity in bytes. The capacity stays unchanged if the kernel refuses.</summary>
-    public static void Widen(int pipe, int bytes) => _ = Control(pipe, SetPipeSize, bytes);
+    public static void SetPipeCapacity(int pipe, int bytes) => _ = Fcntl(pipe, SetPipeSize, bytes);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);
@@ -166,13 +166,13 @@ internal static unsafe partial class Posix
     public static partial nint Write(int descriptor, void* buffer, nuint length);
 
     [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
-    public static partial int OpenEvent(uint count, int flags);
+    public static partial int OpenEventFd(uint count, int flags);
 
     [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
     public static partial int Poll(PollEntry* entries, nuint count, int timeoutMilliseconds);
 
     [LibraryImport("libc", EntryPoint = "mkfifo", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int MakePipe(string path, uint mode);
+    public static partial int MakeFifo(string path, uint mode);
 
     [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Spawn(int* process, string path, byte* fileActions, byte* attributes, byte** arguments, byte** environment);
@@ -193,10 +193,10 @@ internal static unsafe partial class Posix
     public static partial int SetBlockedSignals(byte* attributes, byte* signals);
 
     [LibraryImport("libc", EntryPoint = "sigfillset")]
-    public static partial int AllSignals(byte* signals);
+    public static partial int FillSignalSet(byte* signals);
 
     [LibraryImport("libc", EntryPoint = "sigemptyset")]
-    public static partial int NoSignals(byte* signals);
+    public static partial int ClearSignalSet(byte* signals);
 
     [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
     public static partial int InitializeFileActions(byte* actions);
@@ -215,7 +215,7 @@ internal static unsafe partial class Posix
 
     /// <summary>Returns the effective user ID of this process.</summary>
     [LibraryImport("libc", EntryPoint = "geteuid")]
-    public static partial uint User();
+    public static partial uint GetEffectiveUserId();
 
     [LibraryImport("libc", EntryPoint = "pipe2", SetLastError = true)]
     private static partial int Pipe(int* ends, int flags);
@@ -227,13 +227,13 @@ internal static unsafe partial class Posix
     private static partial int Bind(int descriptor, void* address, uint length);
 
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Status(int folder, string path, int flags, uint asked, void* found);
+    private static partial int Statx(int directory, string path, int flags, uint mask, void* buffer);
 
     [LibraryImport("libc", EntryPoint = "prctl", SetLastError = true)]
     private static partial int Prctl(int option, nuint second, nuint third, nuint fourth, nuint fifth);
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(int descriptor, int command, nint value);
+    private static partial int Fcntl(int descriptor, int command, nint value);
 
     [LibraryImport("libc", EntryPoint = "waitid", SetLastError = true)]
     private static partial int WaitId(int kind, int id, byte* info, int options);

@@ -3,29 +3,29 @@ using Membership.Keeper.Watchdog;
 
 try
 {
-    var line = CommandLine.Parse(args);
-    if (line.ShowHelp)
+    var options = CommandLine.Parse(args);
+    if (options.ShowHelp)
     {
         Console.Out.Write(CommandLine.Help);
         return ExitCode.Ok;
     }
 
-    if (line.ShowVersion)
+    if (options.ShowVersion)
     {
         Console.Out.WriteLine($"membership-keeper {KeeperVersion.Text}");
         return ExitCode.Ok;
     }
 
-    return await KeeperProcess.RunAsync(line, new KernelWatchdogs());
+    return await KeeperProcess.RunAsync(options, new KernelWatchdogProvider());
 }
-catch (StartException refused)
+catch (StartException startError)
 {
-    Console.Error.WriteLine(refused.Message);
-    return refused.ExitCode;
+    Console.Error.WriteLine(startError.Message);
+    return startError.ExitCode;
 }
-catch (Exception mistake)
+catch (Exception exception)
 {
     // Last resort for unhandled exceptions: print the exception so that it can be reported, then exit.
-    Console.Error.WriteLine($"membership-keeper: stopped by an internal error; please report it:\n{mistake}");
+    Console.Error.WriteLine($"membership-keeper: stopped by an internal error; please report it:\n{exception}");
     return ExitCode.Internal;
 }

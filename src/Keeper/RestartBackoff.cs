@@ -8,17 +8,17 @@ internal sealed class RestartBackoff(TimeProvider time)
 {
     /// <summary>Failures further apart than this are treated as unrelated, which resets the delay.</summary>
     private static readonly TimeSpan RelatedWithin = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(2);
 
     /// <summary>The current delay and the timestamp of the last failure, by resource name.</summary>
     private readonly Dictionary<string, (TimeSpan Pause, long At)> _failures = [];
 
     /// <summary>Records a failure of the resource.</summary>
-    public void Failed(string name)
+    public void RecordFailure(string name)
     {
-        var pause = Recent(name) is { } last
-            ? TimeSpan.FromTicks(Math.Clamp(2 * last.Ticks, FirstPause.Ticks, PauseMax.Ticks))
+        var pause = GetRecentDelay(name) is { } last
+            ? TimeSpan.FromTicks(Math.Clamp(2 * last.Ticks, InitialDelay.Ticks, DelayMax.Ticks))
             : TimeSpan.Zero;
         _failures[name] = (pause, time.GetTimestamp());
     }
@@ -27,8 +27,8 @@ internal sealed class RestartBackoff(TimeProvider time)
     public void Reset(string name) => _failures.Remove(name);
 
     /// <summary>Returns the delay to apply before the next start of the resource.</summary>
-    public TimeSpan PauseBefore(string name) => Recent(name) ?? TimeSpan.Zero;
+    public TimeSpan GetDelay(string name) => GetRecentDelay(name) ?? TimeSpan.Zero;
 
-    private TimeSpan? Recent(string name) =>
+    private TimeSpan? GetRecentDelay(string name) =>
         _failures.TryGetValue(name, out var last) && time.GetElapsedTime(last.At) < RelatedWithin ? last.Pause : null;
 }

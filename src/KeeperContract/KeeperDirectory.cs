@@ -16,11 +16,11 @@ public static class KeeperDirectory
     public const int ResourcesMax = 1000;
 
     /// <summary>Returns the path of the socket that the daemon connects to.</summary>
-    public static string Socket(string directory) => Path.Combine(directory, SocketName);
+    public static string GetSocketPath(string directory) => Path.Combine(directory, SocketName);
 
     /// <summary>Returns the path of the socket for <c>mbr lock run</c> commands. It is outside the directory, which ordinary users cannot access.</summary>
-    public static string Commands(string directory) => directory + ".commands";
+    public static string GetCommandSocketPath(string directory) => directory + ".commands";
 
     /// <summary>Returns the path of the memory-mapped lease file.</summary>
-    public static string Lease(string directory) => Path.Combine(directory, LeaseName);
+    public static string GetLeasePath(string directory) => Path.Combine(directory, LeaseName);
 }

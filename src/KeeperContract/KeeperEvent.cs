@@ -4,17 +4,17 @@ namespace Membership.KeeperContract;
 
 /// <summary>An event or response from the keeper to the daemon. Each is one line of JSON whose <c>message</c> property names the type.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "message")]
-[JsonDerivedType(typeof(Holding), "holding")]
+[JsonDerivedType(typeof(Inventory), "holding")]
 [JsonDerivedType(typeof(Running), "running")]
 [JsonDerivedType(typeof(Stopped), "stopped")]
 [JsonDerivedType(typeof(Rejected), "rejected")]
 [JsonDerivedType(typeof(Leaving), "leaving")]
-[JsonDerivedType(typeof(Seen), "seen")]
+[JsonDerivedType(typeof(ScanResult), "seen")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
-[JsonDerivedType(typeof(Possible), "possible")]
-[JsonDerivedType(typeof(Probed), "probed")]
-[JsonDerivedType(typeof(Powered), "powered")]
-[JsonDerivedType(typeof(Guarded), "guarded")]
+[JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
+[JsonDerivedType(typeof(ProbeResult), "probed")]
+[JsonDerivedType(typeof(FenceResult), "powered")]
+[JsonDerivedType(typeof(WatchdogStatus), "guarded")]
 public abstract record KeeperEvent
 {
     private KeeperEvent()
@@ -24,8 +24,8 @@ public abstract record KeeperEvent
     /// <summary>The response to hello, sent before any other event. It lists the held resources, and how the last hold of each other resource ended.</summary>
     /// <param name="Version">The keeper's version, or null for a keeper that predates this field.</param>
     /// <param name="WatchdogMs">The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is reliable for self-fencing.</param>
-    /// <param name="Fences">Whether the keeper supports <see cref="KeeperCommand.Power"/> and <see cref="KeeperCommand.Guard"/>.</param>
-    public sealed record Holding(IReadOnlyList<KeptResource> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
+    /// <param name="Fences">Whether the keeper supports <see cref="KeeperCommand.Fence"/> and <see cref="KeeperCommand.ConfigureWatchdog"/>.</param>
+    public sealed record Inventory(IReadOnlyList<HeldResourceStatus> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
 
     /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
     public sealed record Running(string Name, ulong Hold) : KeeperEvent;
@@ -39,32 +39,32 @@ public abstract record KeeperEvent
     /// <summary>Reports that the keeper is shutting down permanently. It keeps running until all its resources have been stopped for handover, or until the daemon sends <see cref="KeeperCommand.Leave"/>.</summary>
     public sealed record Leaving : KeeperEvent;
 
-    /// <summary>The result of a scan for unmanaged resources (<see cref="KeeperCommand.Look"/>). It omits resources that were started or stopped during the scan.</summary>
+    /// <summary>The result of a scan for unmanaged resources (<see cref="KeeperCommand.Scan"/>). It omits resources that were started or stopped during the scan.</summary>
     /// <param name="Names">The resources that run on this node although the cluster did not start them here.</param>
     /// <param name="Remarks">Warnings for the operator about this node. Null from an older keeper.</param>
-    public sealed record Seen(ulong Number, IReadOnlyList<string> Names, IReadOnlyList<SeenRemark>? Remarks = null) : KeeperEvent;
+    public sealed record ScanResult(ulong Number, IReadOnlyList<string> Names, IReadOnlyList<ScanWarning>? Remarks = null) : KeeperEvent;
 
     /// <summary>Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event clears this. Sent only to a daemon that reports a version.</summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
-    public sealed record Troubled(string Name, ulong Hold, HeldTrouble Trouble, string Reason) : KeeperEvent;
+    public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent;
 
     /// <summary>Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a daemon that reports a version.</summary>
-    public sealed record Possible(string Name, ulong Hold) : KeeperEvent;
+    public sealed record PrerequisitesRestored(string Name, ulong Hold) : KeeperEvent;
 
     /// <summary>The result of a <see cref="KeeperCommand.Probe"/> command.</summary>
     /// <param name="Succeeded">Whether the probe exited with code 0 in time. Null if it could not be run, so that the result is unknown.</param>
-    public sealed record Probed(ulong Number, bool? Succeeded) : KeeperEvent;
+    public sealed record ProbeResult(ulong Number, bool? Succeeded) : KeeperEvent;
 
-    /// <summary>The result of a fencing operation (<see cref="KeeperCommand.Power"/>).</summary>
+    /// <summary>The result of a fencing operation (<see cref="KeeperCommand.Fence"/>).</summary>
     /// <param name="State">The target node's power state, as its fence devices report it after the operation.</param>
     /// <param name="Reason">The explanation shown to the operator: what was done, or which device did not respond and why.</param>
     /// <param name="Silent">A description of the faulty devices: those that gave no status, or report "off" although the node is not off. Null if there are none.</param>
-    public sealed record Powered(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
+    public sealed record FenceResult(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
 
-    /// <summary>The watchdog's status, sent in response to <see cref="KeeperCommand.Guard"/>.</summary>
-    /// <param name="WatchdogMs">The watchdog timeout in milliseconds that other nodes may rely on, or 0, as in <see cref="Holding"/>.</param>
+    /// <summary>The watchdog's status, sent in response to <see cref="KeeperCommand.ConfigureWatchdog"/>.</summary>
+    /// <param name="WatchdogMs">The watchdog timeout in milliseconds that other nodes may rely on, or 0, as in <see cref="Inventory"/>.</param>
     /// <param name="Reason">The explanation shown to the operator: which watchdog is armed, why none is, or why it is not reliable for self-fencing.</param>
-    public sealed record Guarded(long WatchdogMs, string Reason) : KeeperEvent;
+    public sealed record WatchdogStatus(long WatchdogMs, string Reason) : KeeperEvent;
 
     /// <summary>Reports that a line was rejected and had no effect.</summary>
     /// <param name="Reason">The reason why the line was rejected.</param>
@@ -88,12 +88,12 @@ public enum PowerState
     Off,
 }
 
-/// <summary>The state of one resource in the keeper's response to hello (<see cref="KeeperEvent.Holding"/>).</summary>
+/// <summary>The state of one resource in the keeper's response to hello (<see cref="KeeperEvent.Inventory"/>).</summary>
 /// <param name="Hold">The ID of the hold (run of the resource) that this entry describes.</param>
 /// <param name="Reason">The explanation shown to the operator.</param>
 /// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
 /// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
-public sealed record KeptResource(string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null);
+public sealed record HeldResourceStatus(string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null);
 
 /// <summary>The lifecycle state of a hold (one run of a resource).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]
@@ -124,11 +124,11 @@ public enum HeldState
 /// <param name="Kind"><c>starts-by-itself</c> if the host also starts the resource on its own, or <c>claimed</c> if another host claims the address.</param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>
-public sealed record SeenRemark(string Name, string Kind, string Text, string Command);
+public sealed record ScanWarning(string Name, string Kind, string Text, string Command);
 
 /// <summary>The kind of problem that a held resource has.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<HeldTrouble>))]
-public enum HeldTrouble
+[JsonConverter(typeof(JsonStringEnumConverter<HeldResourceProblem>))]
+public enum HeldResourceProblem
 {
     /// <summary>Status queries get no response, so it is unknown whether the resource is running.</summary>
     [JsonStringEnumMemberName("unknown")]

@@ -9,20 +9,20 @@ namespace Membership.KeeperContract;
 public static class KeeperJson
 {
     /// <summary>Serializes a message as one line of JSON, including the line feed.</summary>
-    public static byte[] Line(KeeperCommand command) => Line(command, KeeperJsonContext.Default.KeeperCommand);
+    public static byte[] SerializeLine(KeeperCommand command) => SerializeLine(command, KeeperJsonContext.Default.KeeperCommand);
 
-    /// <inheritdoc cref="Line(KeeperCommand)"/>
-    public static byte[] Line(KeeperEvent told) => Line(told, KeeperJsonContext.Default.KeeperEvent);
+    /// <inheritdoc cref="SerializeLine(KeeperCommand)"/>
+    public static byte[] SerializeLine(KeeperEvent keeperEvent) => SerializeLine(keeperEvent, KeeperJsonContext.Default.KeeperEvent);
 
     /// <summary>Parses one line of JSON. On failure, returns false and describes the problem in <paramref name="error"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> line, [NotNullWhen(true)] out KeeperCommand? command, out string error) =>
         TryRead(line, KeeperJsonContext.Default.KeeperCommand, out command, out error);
 
     /// <inheritdoc cref="TryRead(ReadOnlySpan{byte}, out KeeperCommand?, out string)"/>
-    public static bool TryRead(ReadOnlySpan<byte> line, [NotNullWhen(true)] out KeeperEvent? told, out string error) =>
-        TryRead(line, KeeperJsonContext.Default.KeeperEvent, out told, out error);
+    public static bool TryRead(ReadOnlySpan<byte> line, [NotNullWhen(true)] out KeeperEvent? keeperEvent, out string error) =>
+        TryRead(line, KeeperJsonContext.Default.KeeperEvent, out keeperEvent, out error);
 
-    private static byte[] Line<T>(T value, JsonTypeInfo<T> type) => [.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n'];
+    private static byte[] SerializeLine<T>(T value, JsonTypeInfo<T> type) => [.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n'];
 
     private static bool TryRead<T>(ReadOnlySpan<byte> line, JsonTypeInfo<T> type, [NotNullWhen(true)] out T? value, out string error)
         where T : class
@@ -32,7 +32,7 @@ public static class KeeperJson
         {
             value = JsonSerializer.Deserialize(line, type);
             if (value is null) error = "expected a message, not null";
-            else if (!KeeperMessageCheck.IsValid(value, line)) (value, error) = (null, "the message contains a null item, an unknown enum value or invalid text");
+            else if (!KeeperMessageValidator.IsValid(value, line)) (value, error) = (null, "the message contains a null item, an unknown enum value or invalid text");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {

@@ -20,10 +20,10 @@ public sealed unsafe class LeasePage : IDisposable
     /// <summary>The deadline of a lease that never expires. Used when an operator wants resources to keep running while no daemon is present.</summary>
     public const long Unlimited = long.MaxValue;
 
-    private const int BreaksOffset = 8;
+    private const int ExpiryCountOffset = 8;
     private const int BootOffset = 16;
-    private const int EarlierOffset = 32;
-    private const int DoubtOffset = 40;
+    private const int PreviousDeadlineOffset = 32;
+    private const int UnverifiedFlagOffset = 40;
     private const int UsedBytes = 48;
     private const string BootIdFile = "/proc/sys/kernel/random/boot_id";
 
@@ -47,10 +47,10 @@ public sealed unsafe class LeasePage : IDisposable
     {
         var page = Map(path, FileMode.OpenOrCreate);
         var boot = Guid.Parse(File.ReadAllText(BootIdFile)).ToByteArray();
-        var known = new Span<byte>(page._page + BootOffset, boot.Length);
-        if (known.SequenceEqual(boot)) return page;
+        var storedBootId = new Span<byte>(page._page + BootOffset, boot.Length);
+        if (storedBootId.SequenceEqual(boot)) return page;
         Volatile.Write(ref *(long*)page._page, 0);
-        boot.CopyTo(known);
+        boot.CopyTo(storedBootId);
         return page;
     }
 
@@ -59,28 +59,28 @@ public sealed unsafe class LeasePage : IDisposable
     public static LeasePage Open(string path) => Map(path, FileMode.Open);
 
     /// <summary>The number of times <see cref="Write"/> renewed a lease that had already expired. A reader that sees the count change knows that it missed an expiry.</summary>
-    public long Breaks => Volatile.Read(ref *(long*)(_page + BreaksOffset));
+    public long ExpiryCount => Volatile.Read(ref *(long*)(_page + ExpiryCountOffset));
 
     /// <summary>Returns the lease deadline on the <see cref="Now"/> clock.</summary>
     public long Read()
     {
         // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been counted.
-        var until = Volatile.Read(ref *(long*)_page);
-        return Volatile.Read(ref *(long*)(_page + DoubtOffset)) == 0 ? until : Math.Min(until, Volatile.Read(ref *(long*)(_page + EarlierOffset)));
+        var deadline = Volatile.Read(ref *(long*)_page);
+        return Volatile.Read(ref *(long*)(_page + UnverifiedFlagOffset)) == 0 ? deadline : Math.Min(deadline, Volatile.Read(ref *(long*)(_page + PreviousDeadlineOffset)));
     }
 
     /// <summary>Sets the lease deadline. Makes no system call, and must always be called from the same thread.</summary>
-    public void Write(long until)
+    public void Write(long deadline)
     {
-        var before = Read();
-        var wasOver = Now >= before;
-        if (wasOver) CountBreak();
-        Volatile.Write(ref *(long*)(_page + EarlierOffset), before);
-        Volatile.Write(ref *(long*)(_page + DoubtOffset), 1);
-        Volatile.Write(ref *(long*)_page, until);
+        var previousDeadline = Read();
+        var hadExpired = Now >= previousDeadline;
+        if (hadExpired) CountExpiry();
+        Volatile.Write(ref *(long*)(_page + PreviousDeadlineOffset), previousDeadline);
+        Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 1);
+        Volatile.Write(ref *(long*)_page, deadline);
         // The thread may have been frozen just before the store. The previous deadline applies until this check has run.
-        if (!wasOver && Now >= before) CountBreak();
-        Volatile.Write(ref *(long*)(_page + DoubtOffset), 0);
+        if (!hadExpired && Now >= previousDeadline) CountExpiry();
+        Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 0);
     }
 
     /// <summary>Unmaps the page. The file is not deleted.</summary>
@@ -91,7 +91,7 @@ public sealed unsafe class LeasePage : IDisposable
         _file.Dispose();
     }
 
-    private void CountBreak() => Volatile.Write(ref *(long*)(_page + BreaksOffset), Breaks + 1);
+    private void CountExpiry() => Volatile.Write(ref *(long*)(_page + ExpiryCountOffset), ExpiryCount + 1);
 
     private static LeasePage Map(string path, FileMode mode)
     {

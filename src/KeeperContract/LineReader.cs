@@ -4,9 +4,9 @@ namespace Membership.KeeperContract;
 /// <remarks>Not thread-safe. The buffer grows to fit the longest line seen.</remarks>
 public sealed class LineReader(Stream stream)
 {
-    private const int FirstBufferBytes = 4096;
+    private const int InitialBufferBytes = 4096;
 
-    private byte[] _buffer = new byte[FirstBufferBytes];
+    private byte[] _buffer = new byte[InitialBufferBytes];
     private int _start;
     private int _end;
 
@@ -28,7 +28,7 @@ public sealed class LineReader(Stream stream)
 
             searched = _end - _start;
             if (searched > KeeperDirectory.LineBytesMax) throw TooLong();
-            MakeRoom();
+            EnsureBufferSpace();
             var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken);
             if (read == 0) return null;
             _end += read;
@@ -37,7 +37,7 @@ public sealed class LineReader(Stream stream)
 
     private static InvalidDataException TooLong() => new($"a line is longer than {KeeperDirectory.LineBytesMax} bytes");
 
-    private void MakeRoom()
+    private void EnsureBufferSpace()
     {
         if (_end < _buffer.Length) return;
         var target = _start > 0 ? _buffer : new byte[_buffer.Length * 2];

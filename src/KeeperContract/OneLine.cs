@@ -10,23 +10,23 @@ public static class OneLine
     public const int ReasonMax = 1000;
 
     /// <summary>The maximum length in characters of program output quoted inside a reason text.</summary>
-    public const int WordsMax = 300;
+    public const int QuotedOutputMax = 300;
 
     /// <summary>Truncates long text with "..." and escapes control characters, line breaks and bidirectional formatting characters as \u{..}.</summary>
-    public static string Of(string text, int max = ReasonMax)
+    public static string Sanitize(string text, int max = ReasonMax)
     {
-        if (text.Length <= max && text.All(static letter => letter is >= ' ' and <= '~')) return text;
+        if (text.Length <= max && text.All(static character => character is >= ' ' and <= '~')) return text;
         var line = new StringBuilder(Math.Min(text.Length, max) + 3);
         foreach (var rune in text.EnumerateRunes())
         {
             if (line.Length >= max) return line.Append("...").ToString();
-            if (IsPlain(rune)) line.Append(rune.ToString());
+            if (IsPrintable(rune)) line.Append(rune.ToString());
             else line.Append(CultureInfo.InvariantCulture, $"\\u{{{rune.Value:x}}}");
         }
 
         return line.ToString();
     }
 
-    private static bool IsPlain(Rune rune) => Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
+    private static bool IsPrintable(Rune rune) => Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
         or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned);
 }

@@ -27,53 +27,53 @@ public static class UnitJobs
     private const string Systemctl = "/usr/bin/systemctl";
 
     /// <summary>How long to retry a failed query. systemd is briefly unresponsive while it re-executes itself during an upgrade.</summary>
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryDuration = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The timeout of one command. On a busy host, <c>systemctl</c> can take seconds.</summary>
-    public static TimeSpan CommandMax { get; } = TimeSpan.FromSeconds(10);
+    public static TimeSpan CommandTimeout { get; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Whether this process runs in a unit and <c>systemctl</c> is installed. If so, a query without a response should be retried.</summary>
-    public static bool CanAsk => OwnUnit() is not null && File.Exists(Systemctl);
+    public static bool CanQuery => FindOwnUnit() is not null && File.Exists(Systemctl);
 
     /// <summary>Returns the current job of this process's unit. A failed command is retried for two seconds, and a slow one is awaited.</summary>
-    /// <param name="run">Runs a command and returns its output, or null if it fails or exceeds <see cref="CommandMax"/>.</param>
-    public static async Task<UnitJob> AskAsync(Func<IReadOnlyList<string>, Task<string?>> run)
+    /// <param name="run">Runs a command and returns its output, or null if it fails or exceeds <see cref="CommandTimeout"/>.</param>
+    public static async Task<UnitJob> QueryAsync(Func<IReadOnlyList<string>, Task<string?>> run)
     {
-        if (OwnUnit() is not { } unit || !File.Exists(Systemctl)) return UnitJob.NoUnit;
-        var manager = Manager();
-        for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(AskAgain))
+        if (FindOwnUnit() is not { } unit || !File.Exists(Systemctl)) return UnitJob.NoUnit;
+        var systemctl = GetSystemctlCommand();
+        for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(RetryInterval))
         {
-            if (await run([.. manager, "show", "--property=MainPID,Job", "--", unit]) is { } shown)
+            if (await run([.. systemctl, "show", "--property=MainPID,Job", "--", unit]) is { } output)
             {
                 // A process started from a shell or script inside a unit is not that unit's main process.
-                if (Value(shown, "MainPID") != Environment.ProcessId.ToString(CultureInfo.InvariantCulture)) return UnitJob.NoUnit;
-                if (Value(shown, "Job") is not { Length: > 0 } job || job == "0") return UnitJob.None;
-                if (await run([.. manager, "list-jobs", "--no-legend", "--plain", "--full"]) is { } jobs && TypeOf(job, jobs) is { } type) return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
+                if (GetProperty(output, "MainPID") != Environment.ProcessId.ToString(CultureInfo.InvariantCulture)) return UnitJob.NoUnit;
+                if (GetProperty(output, "Job") is not { Length: > 0 } job || job == "0") return UnitJob.None;
+                if (await run([.. systemctl, "list-jobs", "--no-legend", "--plain", "--full"]) is { } jobs && FindJobType(job, jobs) is { } type) return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
             }
 
-            if (TimeProvider.System.GetElapsedTime(since) > AnswerMax) return UnitJob.Unknown;
+            if (TimeProvider.System.GetElapsedTime(since) > RetryDuration) return UnitJob.Unknown;
         }
     }
 
     /// <summary>Queries one property of this process's unit, without retrying. Returns null if there is no unit or systemd does not respond.</summary>
-    /// <param name="run">Runs a command and returns its output, as for <see cref="AskAsync"/>.</param>
-    public static async Task<string?> PropertyAsync(string name, Func<IReadOnlyList<string>, Task<string?>> run) =>
-        OwnUnit() is { } unit && File.Exists(Systemctl) && await run([.. Manager(), "show", $"--property={name}", "--", unit]) is { } shown ? Value(shown, name) : null;
+    /// <param name="run">Runs a command and returns its output, as for <see cref="QueryAsync"/>.</param>
+    public static async Task<string?> QueryPropertyAsync(string name, Func<IReadOnlyList<string>, Task<string?>> run) =>
+        FindOwnUnit() is { } unit && File.Exists(Systemctl) && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output ? GetProperty(output, name) : null;
 
-    private static string[] Manager() => Environment.GetEnvironmentVariable("MANAGERPID") is null ? [Systemctl] : [Systemctl, "--user"];
+    private static string[] GetSystemctlCommand() => Environment.GetEnvironmentVariable("MANAGERPID") is null ? [Systemctl] : [Systemctl, "--user"];
 
-    private static string? OwnUnit() => UnitOf(File.ReadLines("/proc/self/cgroup"));
+    private static string? FindOwnUnit() => FindUnit(File.ReadLines("/proc/self/cgroup"));
 
     /// <summary>Returns the service unit that a process belongs to, from its cgroup paths. Nested cgroups count too, because the keeper enters one while it starts a program.</summary>
     /// <param name="groups">The lines of <c>/proc/PID/cgroup</c>.</param>
-    public static string? UnitOf(IEnumerable<string> groups) =>
+    public static string? FindUnit(IEnumerable<string> groups) =>
         groups.Select(static line => line.Split('/').LastOrDefault(static name => name.EndsWith(".service", StringComparison.Ordinal))).FirstOrDefault(static unit => unit is not null);
 
-    private static string? Value(string shown, string property) =>
-        shown.Split('\n').FirstOrDefault(line => line.StartsWith($"{property}=", StringComparison.Ordinal))?[(property.Length + 1)..].Trim();
+    private static string? GetProperty(string output, string property) =>
+        output.Split('\n').FirstOrDefault(line => line.StartsWith($"{property}=", StringComparison.Ordinal))?[(property.Length + 1)..].Trim();
 
     /// <summary>Finds a job's type in the output of <c>systemctl list-jobs</c>, whose columns are job ID, unit, type and state.</summary>
-    private static string? TypeOf(string job, string jobs) =>
+    private static string? FindJobType(string job, string jobs) =>
         jobs.Split('\n').Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).FirstOrDefault(fields => fields.Length > 2 && fields[0] == job)?[2];
 }

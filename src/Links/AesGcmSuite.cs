@@ -64,8 +64,8 @@ internal sealed class LibCryptoCipher : ICipher
     private readonly LibCrypto _library;
     private readonly SealAlgorithm _algorithm;
     private readonly byte[] _key = GC.AllocateArray<byte>(KeyRing.KeyBytes, pinned: true);
-    private nint _sealing;
-    private nint _opening;
+    private nint _encryptContext;
+    private nint _decryptContext;
 
     public LibCryptoCipher(LibCrypto library, ReadOnlySpan<byte> key, SealAlgorithm algorithm)
     {
@@ -82,16 +82,16 @@ internal sealed class LibCryptoCipher : ICipher
     public void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
     {
         Invariant.Holds(nonce.Length == 12 && sealedBytes.Length == plaintext.Length + ICipher.TagBytes, "LINKS-1", $"nonce {nonce.Length}, text {plaintext.Length}, sealed {sealedBytes.Length} bytes");
-        if (_sealing == 0) _sealing = _library.NewContext(_algorithm, _key, seals: true);
-        if (!_library.Seal(_sealing, nonce, associatedData, plaintext, sealedBytes)) throw new CryptographicException("libcrypto failed to encrypt a datagram");
+        if (_encryptContext == 0) _encryptContext = _library.NewContext(_algorithm, _key, encrypt: true);
+        if (!_library.Seal(_encryptContext, nonce, associatedData, plaintext, sealedBytes)) throw new CryptographicException("libcrypto failed to encrypt a datagram");
         GC.KeepAlive(this);
     }
 
     public bool TryOpen(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
     {
         if (nonce.Length != 12 || sealedBytes.Length != plaintext.Length + ICipher.TagBytes) return false;
-        if (_opening == 0) _opening = _library.NewContext(_algorithm, _key, seals: false);
-        var opened = _library.TryOpen(_opening, nonce, associatedData, sealedBytes, plaintext);
+        if (_decryptContext == 0) _decryptContext = _library.NewContext(_algorithm, _key, encrypt: false);
+        var opened = _library.TryOpen(_decryptContext, nonce, associatedData, sealedBytes, plaintext);
         GC.KeepAlive(this);
         return opened;
     }
@@ -105,9 +105,9 @@ internal sealed class LibCryptoCipher : ICipher
     private void Release()
     {
         CryptographicOperations.ZeroMemory(_key);
-        if (_sealing != 0) _library.Free(_sealing);
-        if (_opening != 0) _library.Free(_opening);
-        _sealing = _opening = 0;
+        if (_encryptContext != 0) _library.Free(_encryptContext);
+        if (_decryptContext != 0) _library.Free(_decryptContext);
+        _encryptContext = _decryptContext = 0;
     }
 }
 
@@ -135,11 +135,11 @@ internal sealed class FrameworkCipher : ICipher
     {
         if (nonce.Length != 12 || sealedBytes.Length != plaintext.Length + ICipher.TagBytes) return false;
         var rented = ArrayPool<byte>.Shared.Rent(sealedBytes.Length);
-        var again = rented.AsSpan(0, sealedBytes.Length);
-        Seal(nonce, associatedData, sealedBytes[..plaintext.Length], again);
-        again[..plaintext.Length].CopyTo(plaintext);
-        Seal(nonce, associatedData, plaintext, again);
-        var isAuthentic = CryptographicOperations.FixedTimeEquals(again[plaintext.Length..], sealedBytes[plaintext.Length..]);
+        var scratch = rented.AsSpan(0, sealedBytes.Length);
+        Seal(nonce, associatedData, sealedBytes[..plaintext.Length], scratch);
+        scratch[..plaintext.Length].CopyTo(plaintext);
+        Seal(nonce, associatedData, plaintext, scratch);
+        var isAuthentic = CryptographicOperations.FixedTimeEquals(scratch[plaintext.Length..], sealedBytes[plaintext.Length..]);
         if (!isAuthentic) plaintext.Clear();
         ArrayPool<byte>.Shared.Return(rented);
         return isAuthentic;

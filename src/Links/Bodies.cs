@@ -40,20 +40,20 @@ internal enum BodyKind : byte
     TargetedFragment,
 
     /// <summary>A <see cref="Heartbeat"/> that lists node ids instead of a bitmask (wire version 2).</summary>
-    NamedHeartbeat,
+    HeartbeatWithIds,
 
     /// <summary>A <see cref="Probe"/> that lists node ids instead of a bitmask.</summary>
-    NamedProbe,
+    ProbeWithIds,
 
     /// <summary>A <see cref="ProbeReply"/> that lists node ids instead of a bitmask.</summary>
-    NamedProbeReply,
+    ProbeReplyWithIds,
 
     /// <summary>A <see cref="Suspicion"/> that lists node ids instead of a bitmask.</summary>
-    NamedSuspicion,
+    SuspicionWithIds,
 }
 
 /// <summary>The node, incarnation and link to which a body is addressed. The receiver checks it after decryption.</summary>
-internal readonly record struct BodyTarget(NodeId Node, ulong BootShort, LinkId Link)
+internal readonly record struct BodyTarget(NodeId Node, ulong ShortIncarnation, LinkId Link)
 {
     public const int Bytes = 11;
 
@@ -65,20 +65,20 @@ internal readonly record struct BodyTarget(NodeId Node, ulong BootShort, LinkId 
     public void Write(Span<byte> body)
     {
         BinaryPrimitives.WriteUInt16LittleEndian(body, Node.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(body[2..], BootShort);
+        BinaryPrimitives.WriteUInt64LittleEndian(body[2..], ShortIncarnation);
         body[10] = Link.Index;
     }
 }
 
 /// <summary>The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.</summary>
 /// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
-/// <param name="IsNear">True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer non-neighbour interval applies.</param>
+/// <param name="IsNeighbour">True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer non-neighbour interval applies.</param>
 /// <param name="HeardLinks">One bit for each link on which the sender receives from the target.</param>
 /// <param name="Row">The nodes with which the sender has two-way contact, including itself.</param>
-/// <param name="Stamp">The sender's clock in microseconds, modulo 2^32.</param>
+/// <param name="Timestamp">The sender's clock in microseconds, modulo 2^32.</param>
 /// <param name="Echo">The latest timestamp received from the target on this link, or 0 if there is none.</param>
 /// <param name="HeldMicroseconds">The time since the echoed timestamp arrived.</param>
-internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLinks, NodeSet Row, uint Stamp, uint Echo, uint HeldMicroseconds)
+internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbour, byte HeardLinks, NodeSet Row, uint Timestamp, uint Echo, uint HeldMicroseconds)
 {
     /// <summary>The encoded size in wire version 1, where node sets are bitmasks over node table positions.</summary>
     public const int Bytes = HeadBytes + sizeof(ulong) + ClockBytes;
@@ -87,14 +87,14 @@ internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLin
     private const int ClockBytes = 12;
 
     /// <summary>The encoded size in wire version 2, where node sets are lists of node ids.</summary>
-    public int NamedBytes => HeadBytes + ClockBytes + NodeList.Bytes(Row);
+    public int BytesWithIds => HeadBytes + ClockBytes + NodeList.Bytes(Row);
 
     /// <summary>Reads a report whose node set is a bitmask. Both nodes must have the same node table.</summary>
-    public static Report Read(ReadOnlySpan<byte> body) =>
+    public static ConnectivityReport Read(ReadOnlySpan<byte> body) =>
         Read(body, body[(HeadBytes + sizeof(ulong))..], new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body[HeadBytes..])));
 
     /// <summary>Reads a report whose node set is a list of node ids.</summary>
-    public static bool TryReadNamed(ReadOnlySpan<byte> body, NodeTable nodes, out Report report)
+    public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out ConnectivityReport report)
     {
         report = default;
         if (body.Length < HeadBytes + ClockBytes || !NodeList.TryRead(body[(HeadBytes + ClockBytes)..], nodes, out var row)) return false;
@@ -109,14 +109,14 @@ internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLin
         WriteClock(body[(HeadBytes + sizeof(ulong))..]);
     }
 
-    public void WriteNamed(Span<byte> body, NodeTable nodes)
+    public void WriteWithIds(Span<byte> body, NodeTable nodes)
     {
         WriteHead(body);
         WriteClock(body[HeadBytes..]);
         NodeList.Write(body[(HeadBytes + ClockBytes)..], Row, nodes);
     }
 
-    private static Report Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> clock, NodeSet row) => new(
+    private static ConnectivityReport Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> clock, NodeSet row) => new(
         BinaryPrimitives.ReadUInt32LittleEndian(head),
         (head[4] & 1) != 0,
         head[5],
@@ -128,20 +128,20 @@ internal readonly record struct Report(uint Sequence, bool IsNear, byte HeardLin
     private void WriteHead(Span<byte> body)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, Sequence);
-        body[4] = IsNear ? (byte)1 : (byte)0;
+        body[4] = IsNeighbour ? (byte)1 : (byte)0;
         body[5] = HeardLinks;
     }
 
     private void WriteClock(Span<byte> clock)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(clock, Stamp);
+        BinaryPrimitives.WriteUInt32LittleEndian(clock, Timestamp);
         BinaryPrimitives.WriteUInt32LittleEndian(clock[4..], Echo);
         BinaryPrimitives.WriteUInt32LittleEndian(clock[8..], HeldMicroseconds);
     }
 }
 
 /// <summary>The header of a fragment: frame number, fragment index and count, frame length, and the length of every fragment except the last.</summary>
-internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Count, int FrameBytes, int PieceBytes)
+internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Count, int FrameBytes, int FragmentBytes)
 {
     public const int Bytes = 12;
 
@@ -149,7 +149,7 @@ internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Coun
     public const int CountMax = 64;
 
     /// <summary>The byte offset of this fragment in the frame.</summary>
-    public int Offset => Index * PieceBytes;
+    public int Offset => Index * FragmentBytes;
 
     /// <summary>Reads a header and returns false if a correct sender could not have produced it. Safe for arbitrary field values.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, int payloadBytes, out FragmentHeader header)
@@ -161,9 +161,9 @@ internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Coun
             (int)Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(body[6..]), int.MaxValue),
             BinaryPrimitives.ReadUInt16LittleEndian(body[10..]));
         if (header.Count is 0 or > CountMax || header.Index >= header.Count) return false;
-        if (header.FrameBytes is <= 0 or > LinkLayer.FragmentedFrameBytesMax || header.PieceBytes == 0) return false;
-        if ((header.FrameBytes + header.PieceBytes - 1) / header.PieceBytes != header.Count) return false;
-        return payloadBytes == Math.Min(header.PieceBytes, header.FrameBytes - header.Offset);
+        if (header.FrameBytes is <= 0 or > LinkLayer.FragmentedFrameBytesMax || header.FragmentBytes == 0) return false;
+        if ((header.FrameBytes + header.FragmentBytes - 1) / header.FragmentBytes != header.Count) return false;
+        return payloadBytes == Math.Min(header.FragmentBytes, header.FrameBytes - header.Offset);
     }
 
     public void Write(Span<byte> body)
@@ -172,7 +172,7 @@ internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Coun
         body[4] = Index;
         body[5] = Count;
         BinaryPrimitives.WriteUInt32LittleEndian(body[6..], (uint)FrameBytes);
-        BinaryPrimitives.WriteUInt16LittleEndian(body[10..], (ushort)PieceBytes);
+        BinaryPrimitives.WriteUInt16LittleEndian(body[10..], (ushort)FragmentBytes);
     }
 }
 
@@ -197,7 +197,7 @@ internal readonly record struct ChallengeBits(ulong Low, ulong High)
 
 /// <summary>The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.</summary>
 internal readonly record struct HandshakeBody(
-    HandshakeKind Kind, BodyTarget Target, byte VersionMin, byte VersionMax, SealAlgorithm Algorithm, BootId Boot, ulong ConfigurationDigest,
+    HandshakeKind Kind, BodyTarget Target, byte VersionMin, byte VersionMax, SealAlgorithm Algorithm, IncarnationId Incarnation, ulong ConfigurationDigest,
     ChallengeBits Challenge, ChallengeBits Echo)
 {
     /// <summary>The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.</summary>
@@ -207,14 +207,14 @@ internal readonly record struct HandshakeBody(
     public const int ProductBytes = 32;
 
     /// <summary>The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire version 1 sender may have text at this offset.</summary>
-    private const int RingDigestAt = ProductBytes - sizeof(ulong);
+    private const int RingDigestOffset = ProductBytes - sizeof(ulong);
 
     /// <summary>The maximum length of the product version, which leaves space for a zero byte and the ring digest.</summary>
-    private const int ProductTextMax = RingDigestAt - 1;
+    private const int ProductTextMax = RingDigestOffset - 1;
 
-    private const int ProductAt = 1 + BodyTarget.Bytes + 3 + 16 + 8 + 16 + 16;
+    private const int ProductOffset = 1 + BodyTarget.Bytes + 3 + 16 + 8 + 16 + 16;
 
-    public const int Bytes = ProductAt + ProductBytes;
+    public const int Bytes = ProductOffset + ProductBytes;
 
     /// <summary>Reads a handshake body. Returns false if the length, kind or algorithm is not part of the frozen format.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out HandshakeBody message)
@@ -223,10 +223,10 @@ internal readonly record struct HandshakeBody(
         if (body.Length != Bytes || body[0] is < 1 or > 3 || body[14] > (byte)SealAlgorithm.ChaCha20Poly1305) return false;
         message = new HandshakeBody(
             (HandshakeKind)body[0], BodyTarget.Read(body[1..]), body[12], body[13], (SealAlgorithm)body[14],
-            new BootId(UInt64(body, 23), UInt64(body, 15)), UInt64(body, 31),
+            new IncarnationId(UInt64(body, 23), UInt64(body, 15)), UInt64(body, 31),
             new ChallengeBits(UInt64(body, 39), UInt64(body, 47)), new ChallengeBits(UInt64(body, 55), UInt64(body, 63)))
         {
-            RingDigest = body[13] >= WireHeader.NamesNodes ? UInt64(body, ProductAt + RingDigestAt) : 0,
+            RingDigest = body[13] >= WireHeader.NodeIdsVersion ? UInt64(body, ProductOffset + RingDigestOffset) : 0,
         };
         return true;
     }
@@ -239,18 +239,18 @@ internal readonly record struct HandshakeBody(
         body[12] = VersionMin;
         body[13] = VersionMax;
         body[14] = (byte)Algorithm;
-        ReadOnlySpan<ulong> numbers = [Boot.Low, Boot.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
+        ReadOnlySpan<ulong> numbers = [Incarnation.Low, Incarnation.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteUInt64LittleEndian(body[(15 + (8 * i))..], numbers[i]);
-        product.CopyTo(body[ProductAt..]);
-        if (VersionMax >= WireHeader.NamesNodes) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductAt + RingDigestAt)..], RingDigest);
+        product.CopyTo(body[ProductOffset..]);
+        if (VersionMax >= WireHeader.NodeIdsVersion) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductOffset + RingDigestOffset)..], RingDigest);
     }
 
     /// <summary>Reads the sender's product version for display. Bytes other than printable ASCII become '?'.</summary>
-    public static string Product(ReadOnlySpan<byte> body)
+    public static string ReadProductVersion(ReadOnlySpan<byte> body)
     {
         Span<char> text = stackalloc char[ProductBytes];
         var length = 0;
-        foreach (var b in body[ProductAt..])
+        foreach (var b in body[ProductOffset..])
         {
             if (b == 0) break;
             text[length++] = b is >= 0x20 and < 0x7f ? (char)b : '?';
@@ -275,13 +275,13 @@ internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence
     public const int Bytes = sizeof(ulong) + sizeof(uint);
 
     /// <summary>The maximum encoded size when the suspects are a list of node ids.</summary>
-    public const int NamedBytesMax = sizeof(uint) + NodeList.BytesMax;
+    public const int BytesWithIdsMax = sizeof(uint) + NodeList.BytesMax;
 
     /// <summary>The encoded size when the suspects are a list of node ids.</summary>
-    public int NamedBytes => sizeof(uint) + NodeList.Bytes(Suspects);
+    public int BytesWithIds => sizeof(uint) + NodeList.Bytes(Suspects);
 
     /// <summary>Reads a suspicion message whose suspects are a list of node ids.</summary>
-    public static bool TryReadNamed(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
+    public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
     {
         suspicion = default;
         if (body.Length < sizeof(uint) || !NodeList.TryRead(body[sizeof(uint)..], nodes, out var suspects)) return false;
@@ -299,7 +299,7 @@ internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence
         BinaryPrimitives.WriteUInt32LittleEndian(body[sizeof(ulong)..], SilenceMicroseconds);
     }
 
-    public void WriteNamed(Span<byte> body, NodeTable nodes)
+    public void WriteWithIds(Span<byte> body, NodeTable nodes)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, SilenceMicroseconds);
         NodeList.Write(body[sizeof(uint)..], Suspects, nodes);

@@ -36,9 +36,9 @@ internal sealed class DatagramBatch
         }
         _isClosed = bytes < SegmentBytes;
         Count++;
-        var room = _bytes.AsSpan(_used, bytes);
+        var buffer = _bytes.AsSpan(_used, bytes);
         _used += bytes;
-        return room;
+        return buffer;
     }
 
     public void Clear()

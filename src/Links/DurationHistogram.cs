@@ -4,21 +4,21 @@ namespace Membership.Links;
 public sealed class DurationHistogram
 {
     /// <summary>The inclusive upper bounds of the buckets in nanoseconds. An additional bucket holds longer durations.</summary>
-    public static ReadOnlySpan<long> UpperEdges =>
+    public static ReadOnlySpan<long> UpperBounds =>
     [
         50_000, 100_000, 250_000, 500_000,
         1_000_000, 2_500_000, 5_000_000, 10_000_000, 25_000_000, 50_000_000, 100_000_000, 250_000_000, 500_000_000,
         1_000_000_000, 2_500_000_000, 5_000_000_000, 10_000_000_000,
     ];
 
-    private readonly long[] _counts = new long[UpperEdges.Length + 1];
-    private readonly long[] _sums = new long[UpperEdges.Length + 1];
+    private readonly long[] _counts = new long[UpperBounds.Length + 1];
+    private readonly long[] _sums = new long[UpperBounds.Length + 1];
 
     /// <summary>Adds a duration in nanoseconds. A negative duration counts as zero.</summary>
     public void Add(long nanoseconds)
     {
         nanoseconds = Math.Max(0, nanoseconds);
-        var edges = UpperEdges;
+        var edges = UpperBounds;
         var bucket = 0;
         while (bucket < edges.Length && nanoseconds > edges[bucket]) bucket++;
         _counts[bucket]++;

@@ -124,13 +124,13 @@ public interface ILinkEffects
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
     /// <summary>Passes an authenticated, non-replayed frame from the given incarnation of a peer to the upper layer.</summary>
-    void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame);
+    void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame);
 
     /// <summary>Reports a change of a peer's state or incarnation.</summary>
-    void PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason);
+    void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason);
 
     /// <summary>Reports a peer's row of the connectivity matrix: the nodes with which it has two-way contact, including itself.</summary>
-    void PeerRow(NodeId peer, BootId boot, NodeSet hears);
+    void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears);
 
     /// <summary>Reports a state change of one link to one peer, for logs and status.</summary>
     void LinkChanged(NodeId peer, LinkId link, LinkState state);
@@ -139,5 +139,5 @@ public interface ILinkEffects
     void FrameLimitChanged(int frameBytesMax);
 
     /// <summary>Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values. Called at most once a minute per peer.</summary>
-    void Incompatible(NodeId peer, string mine, string theirs);
+    void Incompatible(NodeId peer, string local, string remote);
 }

@@ -35,7 +35,7 @@ internal sealed class KeyRing : IDisposable
             if (key.Secret.Length != KeyBytes) throw new ArgumentException($"key {key.Id} must be {KeyBytes} bytes long, not {key.Secret.Length}", nameof(keys));
             if (key.Id == 0 || _slots[key.Id] >= 0) throw new ArgumentException($"key id {key.Id} is zero or a duplicate", nameof(keys));
             _slots[key.Id] = (short)slot;
-            if (key.Active) Active = slot;
+            if (key.Active) ActiveSlot = slot;
             _secrets[slot] = GC.AllocateArray<byte>(KeyBytes, pinned: true);
             key.Secret.CopyTo(_secrets[slot], 0);
             _handshake[slot] = Derive(slot, default, "membership 1 handshake", new NodeId(0), new LinkId(0), SealAlgorithm.AesGcm);
@@ -43,7 +43,7 @@ internal sealed class KeyRing : IDisposable
     }
 
     /// <summary>The slot of the active key, which is the only key used for encryption.</summary>
-    public int Active { get; }
+    public int ActiveSlot { get; }
 
     /// <summary>The number of keys accepted for decryption.</summary>
     public int Count => _secrets.Length;
@@ -52,22 +52,22 @@ internal sealed class KeyRing : IDisposable
     public byte Id(int slot) => _keys[slot].Id;
 
     /// <summary>Finds the slot of a key id. Returns false if the key is not in the key ring.</summary>
-    public bool TrySlot(byte id, out int slot)
+    public bool TryGetSlot(byte id, out int slot)
     {
         slot = _slots[id];
         return slot >= 0;
     }
 
     /// <summary>Returns the handshake cipher for the key in a slot.</summary>
-    public ICipher Handshake(int slot) => _handshake[slot];
+    public ICipher HandshakeCipher(int slot) => _handshake[slot];
 
     /// <summary>Derives the cipher for one sender's traffic on one link from the key in a slot.</summary>
-    public ICipher Traffic(int slot, NodeId sender, BootId boot, LinkId link, SealAlgorithm algorithm) =>
-        Derive(slot, boot, "membership 1", sender, link, algorithm);
+    public ICipher CreateTrafficCipher(int slot, NodeId sender, IncarnationId incarnation, LinkId link, SealAlgorithm algorithm) =>
+        Derive(slot, incarnation, "membership 1", sender, link, algorithm);
 
     /// <summary>Derives this incarnation's 32-byte secret, from which its challenges and handshake nonces are generated.</summary>
-    public void DeriveChallengeSecret(NodeId self, BootId boot, Span<byte> secret) =>
-        DeriveBytes(Active, boot, "membership 1 challenges", self, new LinkId(0), secret);
+    public void DeriveChallengeSecret(NodeId self, IncarnationId incarnation, Span<byte> secret) =>
+        DeriveBytes(ActiveSlot, incarnation, "membership 1 challenges", self, new LinkId(0), secret);
 
     public void Dispose()
     {
@@ -75,21 +75,21 @@ internal sealed class KeyRing : IDisposable
         foreach (var cipher in _handshake) cipher.Dispose();
     }
 
-    private ICipher Derive(int slot, BootId boot, string purpose, NodeId sender, LinkId link, SealAlgorithm algorithm)
+    private ICipher Derive(int slot, IncarnationId incarnation, string purpose, NodeId sender, LinkId link, SealAlgorithm algorithm)
     {
         Span<byte> key = stackalloc byte[KeyBytes];
-        DeriveBytes(slot, boot, purpose, sender, link, key);
+        DeriveBytes(slot, incarnation, purpose, sender, link, key);
         var cipher = _ciphers.Create(key, algorithm);
         CryptographicOperations.ZeroMemory(key);
         return cipher;
     }
 
     /// <summary>HKDF-SHA256 (RFC 5869): salt = incarnation id; info = purpose, 0, cluster name, 0, sender, link, key id.</summary>
-    private void DeriveBytes(int slot, BootId boot, string purpose, NodeId sender, LinkId link, Span<byte> output)
+    private void DeriveBytes(int slot, IncarnationId incarnation, string purpose, NodeId sender, LinkId link, Span<byte> output)
     {
         Span<byte> salt = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt64LittleEndian(salt, boot.Low);
-        BinaryPrimitives.WriteUInt64LittleEndian(salt[8..], boot.High);
+        BinaryPrimitives.WriteUInt64LittleEndian(salt, incarnation.Low);
+        BinaryPrimitives.WriteUInt64LittleEndian(salt[8..], incarnation.High);
         var info = new byte[purpose.Length + _clusterName.Length + 6];
         var at = Encoding.ASCII.GetBytes(purpose, info) + 1;
         _clusterName.CopyTo(info, at);

@@ -37,16 +37,16 @@ internal sealed unsafe class LibCrypto
     public static LibCrypto? Instance { get; } = TryLoad();
 
     /// <summary>Creates a cipher context and sets up its key schedule. <see cref="Free"/> wipes and frees it.</summary>
-    public nint NewContext(SealAlgorithm algorithm, ReadOnlySpan<byte> key, bool seals)
+    public nint NewContext(SealAlgorithm algorithm, ReadOnlySpan<byte> key, bool encrypt)
     {
         var context = _newContext();
         if (context == 0) throw new CryptographicException("libcrypto could not allocate a cipher context");
         var cipher = algorithm == SealAlgorithm.AesGcm ? _aesGcm() : _chaCha();
         fixed (byte* keyBytes = key)
         {
-            if (_init(context, cipher, 0, null, null, seals ? 1 : 0) == 1
+            if (_init(context, cipher, 0, null, null, encrypt ? 1 : 0) == 1
                 && _control(context, SetNonceLength, 12, null) == 1
-                && _init(context, 0, 0, keyBytes, null, seals ? 1 : 0) == 1) return context;
+                && _init(context, 0, 0, keyBytes, null, encrypt ? 1 : 0) == 1) return context;
         }
         _freeContext(context);
         throw new CryptographicException($"libcrypto could not initialize {algorithm}");

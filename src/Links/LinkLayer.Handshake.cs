@@ -7,121 +7,121 @@ namespace Membership.Links;
 /// <content>The three-step mutual handshake. A peer's incarnation is accepted only after it has echoed a fresh challenge from this node, so replayed datagrams cannot establish a session.</content>
 public sealed partial class LinkLayer
 {
-    private const int UnheardAnswersMax = 8;
+    private const int OneWayHandshakesMax = 8;
 
     /// <summary>The amount by which send counters skip ahead after a suspected VM snapshot rollback. It exceeds what a host can send between snapshot and rollback, and a 64-bit counter allows 2^32 such skips.</summary>
-    private const ulong CounterLeap = 1UL << 32;
+    private const ulong CounterSkip = 1UL << 32;
 
     /// <summary>The maximum number of hellos answered per second for each peer and link. This limits the effect of a replay flood.</summary>
-    private const int AnswersPerSecondMax = 20;
+    private const int HelloRepliesPerSecondMax = 20;
 
     /// <summary>The time after which an unanswered challenge is replaced. It spans several hello retries.</summary>
-    private static readonly TimeSpan ChallengeLife = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ChallengeLifetime = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan IncompatibleEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IncompatibleReportInterval = TimeSpan.FromMinutes(1);
 
-    private ulong _drawn;
+    private ulong _challengeCounter;
 
     /// <summary>The nonce counter for handshake messages. It starts at a random value, so that incarnations, which share the handshake key, do not reuse a nonce.</summary>
-    private ulong _handshakes;
+    private ulong _handshakeCounter;
 
     private void OnHandshake(Instant now, Peer peer, PeerLink link, in WireHeader header, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (!HandshakeBody.TryRead(body, out var message) || message.Boot.Short != header.BootShort) { Drop(DropReason.Malformed); return; }
+        if (!HandshakeBody.TryRead(body, out var message) || message.Incarnation.Short != header.ShortIncarnation) { Drop(DropReason.Malformed); return; }
         if (message.Target.Node != _options.Self || message.Target.Link != link.Id) { Drop(DropReason.WrongTarget); return; }
-        if (message.Kind != HandshakeKind.Hello && message.Target.BootShort != _boot.Short) { Drop(DropReason.WrongTarget); return; }
-        if (message.Boot == _boot) { Drop(DropReason.UnexpectedHandshake); return; }
+        if (message.Kind != HandshakeKind.Hello && message.Target.ShortIncarnation != _incarnation.Short) { Drop(DropReason.WrongTarget); return; }
+        if (message.Incarnation == _incarnation) { Drop(DropReason.UnexpectedHandshake); return; }
         if (message.Kind == HandshakeKind.Hello)
         {
-            if (!MayAnswer(now, link)) { Drop(DropReason.UnexpectedHandshake); return; }
-            SendHandshake(now, peer, link, HandshakeKind.Challenge, message.Boot.Short, message.Challenge, effects);
+            if (!TryConsumeHelloReply(now, link)) { Drop(DropReason.UnexpectedHandshake); return; }
+            SendHandshake(now, peer, link, HandshakeKind.Challenge, message.Incarnation.Short, message.Challenge, effects);
         }
         if (!IsCompatible(now, peer, message, body, effects)) return;
-        if (peer.Session?.Boot == message.Boot) peer.ConfigurationDigest = message.ConfigurationDigest;
-        if (message.Kind != HandshakeKind.Hello) OnAnswer(now, peer, link, message, body, effects);
+        if (peer.Session?.Incarnation == message.Incarnation) peer.ConfigurationDigest = message.ConfigurationDigest;
+        if (message.Kind != HandshakeKind.Hello) OnChallengeEcho(now, peer, link, message, body, effects);
     }
 
-    private void OnAnswer(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
+    private void OnChallengeEcho(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (peer.Session is { } present && present.Boot == message.Boot && message.Echo == peer.Answered) return; // a duplicate from another link
+        if (peer.Session is { } present && present.Incarnation == message.Incarnation && message.Echo == peer.LastEchoedChallenge) return; // a duplicate from another link
         if (peer.Challenge.IsNone || message.Echo != peer.Challenge) { Drop(DropReason.UnexpectedHandshake); return; }
-        peer.Answered = peer.Challenge;
+        peer.LastEchoedChallenge = peer.Challenge;
         peer.Challenge = default;
-        peer.OwesAnswer = false;
-        if (message.Kind == HandshakeKind.Challenge) SendHandshake(now, peer, link, HandshakeKind.Response, message.Boot.Short, message.Challenge, effects);
-        if (peer.Session?.Boot == message.Boot)
+        peer.NeedsDigestUpdate = false;
+        if (message.Kind == HandshakeKind.Challenge) SendHandshake(now, peer, link, HandshakeKind.Response, message.Incarnation.Short, message.Challenge, effects);
+        if (peer.Session?.Incarnation == message.Incarnation)
         {
-            LeapWhenUnheard(peer);
+            SkipCountersIfRolledBack(peer);
             return; // the session already exists; the peer only needed our response
         }
 
-        NoteHandshake(peer, message, body);
-        Accept(now, peer, link, message, effects);
+        RecordPeerVersions(peer, message, body);
+        EstablishSession(now, peer, link, message, effects);
     }
 
     /// <summary>Skips the send counters ahead if a peer keeps completing handshakes but receives no other traffic. That happens when this host was restored from a memory snapshot: the peer has already seen higher counters and drops new datagrams as replays.</summary>
-    private void LeapWhenUnheard(Peer peer)
+    private void SkipCountersIfRolledBack(Peer peer)
     {
-        peer.UnheardAnswers = Array.Exists(peer.Links, static link => link.HeardByPeer) ? 0 : peer.UnheardAnswers + 1;
-        if (peer.UnheardAnswers < UnheardAnswersMax) return;
-        peer.UnheardAnswers = 0;
-        for (var link = 0; link < _counters.Length; link++) _counters[link] += CounterLeap;
+        peer.OneWayHandshakes = Array.Exists(peer.Links, static link => link.HeardByPeer) ? 0 : peer.OneWayHandshakes + 1;
+        if (peer.OneWayHandshakes < OneWayHandshakesMax) return;
+        peer.OneWayHandshakes = 0;
+        for (var link = 0; link < _sendCounters.Length; link++) _sendCounters[link] += CounterSkip;
     }
 
-    private void Accept(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ILinkEffects effects)
+    private void EstablishSession(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ILinkEffects effects)
     {
         if (peer.Session is { } old)
         {
-            SetAllSilent(now, peer, PeerReason.Restarted, effects);
+            MarkAllLinksDown(now, peer, PeerReason.Restarted, effects);
             old.WasReplaced = true;
-            Keep(old);
+            RetainEndedSession(old);
         }
-        var known = Resumed(peer.Node, message.Boot);
-        peer.Session = known ?? new Session(_keys, peer.Node, message.Boot, _options.LinkCount, message.Algorithm, peer.WireVersion);
+        var known = TryResumeSession(peer.Node, message.Incarnation);
+        peer.Session = known ?? new Session(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
         peer.Session.HasLeft = false;   // it has just completed a handshake
         peer.Row = null;
         peer.HintAt = null;
-        peer.Newest = null;   // a new incarnation has an unrelated clock
-        peer.IsToldOf = false;
+        peer.NewestReport = null;   // a new incarnation has an unrelated clock
+        peer.IsSuspicionSent = false;
         peer.State = PeerState.Unknown;
         peer.Fragments.Reset();
         foreach (var each in peer.Links)
         {
             each.Reset();
-            each.BeatBy(now);
+            each.ForceHeartbeatBy(now);
         }
         link.Hears = true;
         link.LastHeard = now;
         UpdateLink(now, peer, link, known is { WasReplaced: true } ? PeerReason.Returned : PeerReason.Handshake, effects);
-        Arm(now);
+        ScheduleTick(now);
     }
 
-    private static bool MayAnswer(Instant now, PeerLink link)
+    private static bool TryConsumeHelloReply(Instant now, PeerLink link)
     {
-        if (link.Answers == 0 || now - link.AnswersSince >= TimeSpan.FromSeconds(1))
+        if (link.HelloReplies == 0 || now - link.HelloRepliesSince >= TimeSpan.FromSeconds(1))
         {
-            link.AnswersSince = now;
-            link.Answers = 0;
+            link.HelloRepliesSince = now;
+            link.HelloReplies = 0;
         }
-        if (link.Answers >= AnswersPerSecondMax) return false;
-        link.Answers++;
+        if (link.HelloReplies >= HelloRepliesPerSecondMax) return false;
+        link.HelloReplies++;
         return true;
     }
 
     private bool IsCompatible(Instant now, Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
         var version = CommonVersion(message);
-        var namesNodes = version >= WireHeader.NamesNodes;
-        var isEqual = namesNodes ? message.RingDigest == _options.RingDigest : message.ConfigurationDigest == _options.ConfigurationDigest;
+        var usesNodeIds = version >= WireHeader.NodeIdsVersion;
+        var isEqual = usesNodeIds ? message.RingDigest == _options.RingDigest : message.ConfigurationDigest == _options.ConfigurationDigest;
         if (version != 0 && isEqual) return true;
         Drop(version != 0 ? DropReason.ConfigurationDiffers : DropReason.UnknownVersion);
-        if (peer.IncompatibleAt is { } last && now < last + IncompatibleEvery) return false;
+        if (peer.IncompatibleAt is { } last && now < last + IncompatibleReportInterval) return false;
         peer.IncompatibleAt = now;
-        NoteHandshake(peer, message, body);
+        RecordPeerVersions(peer, message, body);
         effects.Incompatible(
             peer.Node,
-            Versions(_options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, namesNodes, namesNodes ? _options.RingDigest : _options.ConfigurationDigest),
-            Versions(message.VersionMin, message.VersionMax, peer.Product, namesNodes, namesNodes ? message.RingDigest : message.ConfigurationDigest));
+            FormatVersions(_options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds, usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest),
+            FormatVersions(message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds, usesNodeIds ? message.RingDigest : message.ConfigurationDigest));
         return false;
     }
 
@@ -133,45 +133,45 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Stores the peer's versions and configuration digest for status output.</summary>
-    private void NoteHandshake(Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body)
+    private void RecordPeerVersions(Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body)
     {
-        peer.Product = HandshakeBody.Product(body);
+        peer.ProductVersion = HandshakeBody.ReadProductVersion(body);
         peer.WireVersion = CommonVersion(message);
         peer.ConfigurationDigest = message.ConfigurationDigest;
     }
 
-    private static string Versions(byte min, byte max, string product, bool isOfRing, ulong digest) => string.Create(
-        CultureInfo.InvariantCulture, $"wire version {min}-{max} (product {product}), {(isOfRing ? "ring settings" : "configuration")} {digest:x16}");
+    private static string FormatVersions(byte min, byte max, string product, bool isRingDigest, ulong digest) => string.Create(
+        CultureInfo.InvariantCulture, $"wire version {min}-{max} (product {product}), {(isRingDigest ? "ring settings" : "configuration")} {digest:x16}");
 
     private void SendHello(Instant now, Peer peer, PeerLink link, ILinkEffects effects) =>
         SendHandshake(now, peer, link, HandshakeKind.Hello, 0, default, effects);
 
-    private void SendHandshake(Instant now, Peer peer, PeerLink link, HandshakeKind kind, ulong bootShort, ChallengeBits echo, ILinkEffects effects)
+    private void SendHandshake(Instant now, Peer peer, PeerLink link, HandshakeKind kind, ulong shortIncarnation, ChallengeBits echo, ILinkEffects effects)
     {
         var body = new HandshakeBody(
-            kind, new BodyTarget(peer.Node, bootShort, link.Id), _options.WireVersionMin, _options.WireVersionMax, _ciphers.Preferred, _boot,
+            kind, new BodyTarget(peer.Node, shortIncarnation, link.Id), _options.WireVersionMin, _options.WireVersionMax, _ciphers.Preferred, _incarnation,
             _options.ConfigurationDigest, ChallengeFor(now, peer), echo)
         { RingDigest = _options.RingDigest };
-        var datagram = Room(link.Id, peer.Set, WireHeader.Overhead + HandshakeBody.Bytes, effects);
+        var datagram = ReserveDatagram(link.Id, peer.Set, WireHeader.Overhead + HandshakeBody.Bytes, effects);
         body.Write(datagram[WireHeader.Bytes..^ICipher.TagBytes], _product);
-        SealInPlace(link.Id, WireClass.Handshake, ++_handshakes, _keys.Handshake(_keys.Active), datagram);
-        _hasControl = true;
+        SealInPlace(link.Id, WireClass.Handshake, ++_handshakeCounter, _keys.HandshakeCipher(_keys.ActiveSlot), datagram);
+        _hasQueuedControl = true;
     }
 
     private ChallengeBits ChallengeFor(Instant now, Peer peer)
     {
-        if (!peer.Challenge.IsNone && now - peer.ChallengeSince < ChallengeLife) return peer.Challenge;
-        peer.Challenge = Draw();
+        if (!peer.Challenge.IsNone && now - peer.ChallengeSince < ChallengeLifetime) return peer.Challenge;
+        peer.Challenge = GenerateChallenge();
         peer.ChallengeSince = now;
         return peer.Challenge;
     }
 
     /// <summary>Generates 128 unpredictable, non-repeating bits. The seeded generator alone has too little entropy, so its output and a counter go through an HMAC keyed with this incarnation's secret.</summary>
-    private ChallengeBits Draw()
+    private ChallengeBits GenerateChallenge()
     {
         Span<byte> input = stackalloc byte[16];
         Span<byte> output = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(input, ++_drawn);
+        BinaryPrimitives.WriteUInt64LittleEndian(input, ++_challengeCounter);
         BinaryPrimitives.WriteInt64LittleEndian(input[8..], _random.NextInt64());
         HMACSHA256.HashData(_challengeSecret, input, output);
         return new ChallengeBits(BinaryPrimitives.ReadUInt64LittleEndian(output), BinaryPrimitives.ReadUInt64LittleEndian(output[8..]));

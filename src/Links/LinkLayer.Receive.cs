@@ -17,14 +17,14 @@ public sealed partial class LinkLayer
         reason = DropReason.BadLength;
         if (header.Length != datagram.Length || datagram.Length > _options.DatagramBytesMax) return false;
         reason = DropReason.UnknownSender;
-        if (!_options.Nodes.TryPosition(header.Sender, out var position) || _table[position] is not { } sender) return false;
+        if (!_options.Nodes.TryGetPosition(header.Sender, out var position) || _peersByPosition[position] is not { } sender) return false;
         reason = DropReason.UnknownSource;
         if (source != header.Sender) return false;
         reason = DropReason.WrongTarget;
         if (header.Link != link || link.Index >= _options.LinkCount) return false;
         peer = sender;
         reason = DropReason.UnknownKey;
-        if (!_keys.TrySlot(header.KeyId, out var slot)) return false;
+        if (!_keys.TryGetSlot(header.KeyId, out var slot)) return false;
         return header.Class == WireClass.Handshake
             ? TryOpenHandshake(slot, header, datagram, out body, out reason)
             : TryOpenSealed(slot, peer, header, datagram, out body, out reason);
@@ -33,14 +33,14 @@ public sealed partial class LinkLayer
     private bool TryOpenHandshake(int slot, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         reason = DropReason.BadTag;
-        return TryOpenWith(_keys.Handshake(slot), header, datagram, out body);
+        return TryOpenWith(_keys.HandshakeCipher(slot), header, datagram, out body);
     }
 
     private bool TryOpenSealed(int slot, Peer peer, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         body = default;
         reason = DropReason.StaleSession;
-        if (peer.Session is not { HasLeft: false } session || session.Boot.Short != header.BootShort) return false;
+        if (peer.Session is not { HasLeft: false } session || session.Incarnation.Short != header.ShortIncarnation) return false;
         reason = DropReason.Replay;
         var window = session.Window(header.Link);
         if (window.IsStale(header.Counter)) return false;
@@ -54,7 +54,7 @@ public sealed partial class LinkLayer
     {
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
-        var opened = _opened.AsSpan(0, datagram.Length - WireHeader.Overhead);
+        var opened = _plaintext.AsSpan(0, datagram.Length - WireHeader.Overhead);
         body = opened;
         return cipher.TryOpen(nonce, datagram[..WireHeader.Bytes], datagram[WireHeader.Bytes..], opened);
     }
@@ -66,7 +66,7 @@ public sealed partial class LinkLayer
         if (IsTargeted(kind))
         {
             if (rest.Length < BodyTarget.Bytes) { Drop(DropReason.Malformed); return; }
-            if (BodyTarget.Read(rest) != new BodyTarget(_options.Self, _boot.Short, link.Id)) { Drop(DropReason.WrongTarget); return; }
+            if (BodyTarget.Read(rest) != new BodyTarget(_options.Self, _incarnation.Short, link.Id)) { Drop(DropReason.WrongTarget); return; }
             rest = rest[BodyTarget.Bytes..];
         }
         switch (kind)
@@ -74,13 +74,13 @@ public sealed partial class LinkLayer
             case BodyKind.Heartbeat:
             case BodyKind.Probe:
             case BodyKind.ProbeReply:
-            case BodyKind.NamedHeartbeat:
-            case BodyKind.NamedProbe:
-            case BodyKind.NamedProbeReply: OnReport(now, peer, link, kind, rest, effects); break;
+            case BodyKind.HeartbeatWithIds:
+            case BodyKind.ProbeWithIds:
+            case BodyKind.ProbeReplyWithIds: OnReport(now, peer, link, kind, rest, effects); break;
             case BodyKind.PathProbe: OnPathProbe(now, peer, link, datagramBytes, effects); break;
             case BodyKind.PathReply: OnPathReply(now, peer, link, rest, effects); break;
             case BodyKind.Suspicion:
-            case BodyKind.NamedSuspicion: OnPeerSuspicion(now, peer, link, kind, rest, effects); break;
+            case BodyKind.SuspicionWithIds: OnPeerSuspicion(now, peer, link, kind, rest, effects); break;
             case BodyKind.Leaving: OnLeaving(now, peer, rest, effects); break;
             case BodyKind.Frame:
             case BodyKind.TargetedFrame: OnFrame(now, peer, link, rest, effects); break;
@@ -91,25 +91,25 @@ public sealed partial class LinkLayer
     }
 
     private static bool IsTargeted(BodyKind kind) => kind is BodyKind.Heartbeat or BodyKind.Probe or BodyKind.ProbeReply
-        or BodyKind.NamedHeartbeat or BodyKind.NamedProbe or BodyKind.NamedProbeReply
+        or BodyKind.HeartbeatWithIds or BodyKind.ProbeWithIds or BodyKind.ProbeReplyWithIds
         or BodyKind.PathProbe or BodyKind.PathReply or BodyKind.TargetedFrame or BodyKind.TargetedFragment;
 
     private void OnFrame(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
-        Heard(now, peer, link, isAnswer: false, effects);
-        effects.Receive(peer.Node, SessionOf(peer).Boot, frame);
+        RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
+        effects.Receive(peer.Node, SessionOf(peer).Incarnation, frame);
     }
 
     private void OnFragment(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
         if (rest.Length < FragmentHeader.Bytes) { Drop(DropReason.Malformed); return; }
-        var piece = rest[FragmentHeader.Bytes..];
-        if (!FragmentHeader.TryRead(rest, piece.Length, out var header)) { Drop(DropReason.BadFragment); return; }
-        Heard(now, peer, link, isAnswer: false, effects);
-        switch (peer.Fragments.Add(header, piece, out var frame))
+        var fragment = rest[FragmentHeader.Bytes..];
+        if (!FragmentHeader.TryRead(rest, fragment.Length, out var header)) { Drop(DropReason.BadFragment); return; }
+        RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
+        switch (peer.Fragments.Add(header, fragment, out var frame))
         {
-            case Reassembly.Outcome.Complete: effects.Receive(peer.Node, SessionOf(peer).Boot, frame); break;
-            case Reassembly.Outcome.Refused: Drop(DropReason.BadFragment); break;
+            case Reassembly.Outcome.Complete: effects.Receive(peer.Node, SessionOf(peer).Incarnation, frame); break;
+            case Reassembly.Outcome.Rejected: Drop(DropReason.BadFragment); break;
             default: break;
         }
     }
@@ -118,7 +118,7 @@ public sealed partial class LinkLayer
     {
         if (rest.Length != 0) { Drop(DropReason.Malformed); return; }
         SessionOf(peer).HasLeft = true;
-        SetAllSilent(now, peer, PeerReason.Left, effects);
+        MarkAllLinksDown(now, peer, PeerReason.Left, effects);
     }
 
     /// <summary>Returns the session of a peer that must have one, for example because its datagram was just decrypted.</summary>

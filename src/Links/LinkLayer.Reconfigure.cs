@@ -4,10 +4,10 @@ namespace Membership.Links;
 public sealed partial class LinkLayer
 {
     /// <summary>Sessions ended by a reconfiguration or by a new incarnation of the peer, with their keys erased. If such an incarnation returns, its replay windows are reused; otherwise all its earlier datagrams could be replayed.</summary>
-    private readonly List<Session> _ended = [];
+    private readonly List<Session> _endedSessions = [];
 
     /// <summary>The maximum number of ended sessions to retain. The oldest is evicted first.</summary>
-    private const int EndedMax = 256;
+    private const int EndedSessionsMax = 256;
 
     /// <summary>Applies new nodes, timeouts and digests. Remaining peers keep their sessions, replay windows, path MTUs and states. Keys, links and size limits do not change.</summary>
     /// <remarks>Queued datagrams are flushed first, addressed by the old node table; every later node set refers to the new table. New nodes get a hello immediately. Removed peers are reported dead, as are wire version 1 peers if the nodes or the configuration digest changed. Newer peers are sent the new digest.</remarks>
@@ -18,7 +18,7 @@ public sealed partial class LinkLayer
         {
             Nodes = options.Nodes,
             LinkDown = options.LinkDown,
-            FarHeartbeat = options.FarHeartbeat,
+            NonNeighbourHeartbeat = options.NonNeighbourHeartbeat,
             ConfigurationDigest = options.ConfigurationDigest,
             RingDigest = options.RingDigest,
         };
@@ -30,54 +30,54 @@ public sealed partial class LinkLayer
         var hasNewDigest = next.ConfigurationDigest != _options.ConfigurationDigest;
         foreach (var peer in _peers)
         {
-            var needsEqualFiles = peer.Session is { NamesNodes: false };
-            if (!next.Nodes.TryPosition(peer.Node, out _) || (needsEqualFiles && (hasNewNodes || hasNewDigest))) EndSession(now, peer, effects);
-            peer.OwesAnswer |= hasNewDigest;
+            var needsSameConfiguration = peer.Session is { UsesNodeIds: false };
+            if (!next.Nodes.TryGetPosition(peer.Node, out _) || (needsSameConfiguration && (hasNewNodes || hasNewDigest))) EndSession(now, peer, effects);
+            peer.NeedsDigestUpdate |= hasNewDigest;
         }
 
-        if (hasNewNodes) AdoptNodes(next.Nodes, self);
+        if (hasNewNodes) RemapNodes(next.Nodes, self);
         _options = next;
-        SetPaces();
+        ComputeIntervals();
         Reroute(effects);
-        Greet(now, hasNewNodes);
+        AnnounceReconfiguration(now, hasNewNodes);
         OnTick(now, effects);
     }
 
     private void EndSession(Instant now, Peer peer, ILinkEffects effects)
     {
         if (peer.Session is not { } session) return;
-        SetAllSilent(now, peer, PeerReason.Reconfigured, effects);
-        Keep(session);
+        MarkAllLinksDown(now, peer, PeerReason.Reconfigured, effects);
+        RetainEndedSession(session);
         peer.Session = null;
         peer.Row = null;
     }
 
-    private void Keep(Session session)
+    private void RetainEndedSession(Session session)
     {
         session.Dispose();
-        if (_ended.Count == EndedMax) _ended.RemoveAt(0);
-        _ended.Add(session);
+        if (_endedSessions.Count == EndedSessionsMax) _endedSessions.RemoveAt(0);
+        _endedSessions.Add(session);
     }
 
     /// <summary>Resumes and returns the retained session of an incarnation, or returns null if there is none.</summary>
-    private Session? Resumed(NodeId node, BootId boot)
+    private Session? TryResumeSession(NodeId node, IncarnationId incarnation)
     {
-        var index = _ended.FindIndex(session => session.IsOf(node, boot));
+        var index = _endedSessions.FindIndex(session => session.BelongsTo(node, incarnation));
         if (index < 0) return null;
-        var resumed = _ended[index];
-        _ended.RemoveAt(index);
+        var resumed = _endedSessions[index];
+        _endedSessions.RemoveAt(index);
         resumed.Resume(_keys);
         return resumed;
     }
 
     /// <summary>Remaps all state that is indexed by node position to the new node table.</summary>
-    private void AdoptNodes(NodeTable nodes, int self)
+    private void RemapNodes(NodeTable nodes, int self)
     {
         var old = _options.Nodes;
         var table = new Peer?[nodes.Count];
         foreach (var peer in _peers)
         {
-            if (!nodes.TryPosition(peer.Node, out var position)) continue;
+            if (!nodes.TryGetPosition(peer.Node, out var position)) continue;
             peer.Position = position;
             if (peer.Row is { } row) peer.Row = nodes.Translate(row, old);
             table[position] = peer;
@@ -86,7 +86,7 @@ public sealed partial class LinkLayer
         for (var position = 0; position < table.Length; position++)
             if (position != self) table[position] ??= new Peer(position, nodes[position], _options);
         _self = self;
-        _table = table;
+        _peersByPosition = table;
         _peers = [.. table.OfType<Peer>()];
         _reachable = nodes.Translate(_reachable, old);
 
@@ -95,17 +95,17 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Schedules an immediate heartbeat to every peer. If the node list changed, also probes every peer for a fresh report, because earlier reports were stripped of nodes unknown at the time.</summary>
-    private void Greet(Instant now, bool hasNewNodes)
+    private void AnnounceReconfiguration(Instant now, bool hasNewNodes)
     {
         foreach (var peer in _peers)
         {
             foreach (var link in peer.Links)
             {
-                link.BeatBy(now);
-                if (hasNewNodes && link.Hears) BeginProbes(now, peer, link, SilenceBase(link, now), isBurst: true);
+                link.ForceHeartbeatBy(now);
+                if (hasNewNodes && link.Hears) BeginProbes(now, peer, link, TimeoutStart(link, now), isBurst: true);
             }
         }
 
-        Arm(now);
+        ScheduleTick(now);
     }
 }

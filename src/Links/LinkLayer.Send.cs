@@ -14,16 +14,16 @@ public sealed partial class LinkLayer
     /// <summary>The smallest datagram size with which the largest frame still fits in 64 fragments.</summary>
     private const int SmallestPathBytes = (FragmentedFrameBytesMax / FragmentHeader.CountMax) + FragmentOverhead;
 
-    private readonly ICipher[] _sealing;
-    private readonly ulong[] _counters;
+    private readonly ICipher[] _sendCiphers;
+    private readonly ulong[] _sendCounters;
     private readonly DatagramBatch[] _batches;
     private readonly LinkId[] _linkOrder;
-    private bool _hasControl;
-    private uint _turn;
+    private bool _hasQueuedControl;
+    private uint _roundRobinCounter;
     private uint _fragmentedFrames;
 
     /// <summary>The smallest path MTU among the routes in use. A datagram of this size reaches every peer without fragmentation.</summary>
-    private int _routedPathMin;
+    private int _routedMtuMin;
 
     /// <summary>Queues a frame for every other node in <paramref name="targets"/>, encrypted once per link. The frame is sent at the next <see cref="Flush"/>, or earlier if the batch fills up.</summary>
     /// <remarks>Unknown and dead peers are skipped. The frame is fragmented for peers whose path MTU is too small.</remarks>
@@ -39,9 +39,9 @@ public sealed partial class LinkLayer
         {
             var set = new NodeSet(perLink[link.Index]);
             if (set.IsEmpty) continue;
-            var narrow = frame.Length + FrameOverhead <= _routedPathMin ? NodeSet.Empty : Narrower(set, link, frame.Length + WireHeader.Overhead + 1);
-            if (!(set - narrow).IsEmpty) SendToSet(now, link, set - narrow, BodyKind.Frame, frame, effects);
-            if (!narrow.IsEmpty) SendPieces(now, link, narrow, target: null, frame, effects);
+            var needFragments = frame.Length + FrameOverhead <= _routedMtuMin ? NodeSet.Empty : PeersNeedingFragments(set, link, frame.Length + WireHeader.Overhead + 1);
+            if (!(set - needFragments).IsEmpty) SendToSet(now, link, set - needFragments, BodyKind.Frame, frame, effects);
+            if (!needFragments.IsEmpty) SendFragments(now, link, needFragments, target: null, frame, effects);
         }
     }
 
@@ -50,15 +50,15 @@ public sealed partial class LinkLayer
     public void SendTo(Instant now, NodeId target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         CheckFrame(frame.Length);
-        if (_hasLeft || !_options.Nodes.TryPosition(target, out var position) || _table[position] is not { Session: { } session } peer) return;
+        if (_hasLeft || !_options.Nodes.TryGetPosition(target, out var position) || _peersByPosition[position] is not { Session: { } session } peer) return;
         Span<ulong> perLink = stackalloc ulong[LinkId.Max];
         perLink.Clear();
         SplitByLink(peer.Set, perLink);
         foreach (var link in _linkOrder)
         {
             if (perLink[link.Index] == 0) continue;
-            var bound = new BodyTarget(peer.Node, session.Boot.Short, link);
-            if (peer.Links[link.Index].Path.Bytes < frame.Length + FrameOverhead) SendPieces(now, link, peer.Set, bound, frame, effects);
+            var bound = new BodyTarget(peer.Node, session.Incarnation.Short, link);
+            if (peer.Links[link.Index].Path.Bytes < frame.Length + FrameOverhead) SendFragments(now, link, peer.Set, bound, frame, effects);
             else
             {
                 var body = BeginSealed(now, link, peer.Set, BodyKind.TargetedFrame, BodyTarget.Bytes + frame.Length, effects, out var datagram);
@@ -73,12 +73,12 @@ public sealed partial class LinkLayer
     public void Flush(ILinkEffects effects)
     {
         foreach (var link in _linkOrder) FlushLink(link, effects);
-        _hasControl = false;
+        _hasQueuedControl = false;
     }
 
     private void FlushControl(ILinkEffects effects)
     {
-        if (_hasControl) Flush(effects);
+        if (_hasQueuedControl) Flush(effects);
     }
 
     private void FlushLink(LinkId link, ILinkEffects effects)
@@ -97,14 +97,14 @@ public sealed partial class LinkLayer
     /// <summary>Adds each target to the target set of every link that the link policy selects for it.</summary>
     private void SplitByLink(NodeSet targets, Span<ulong> perLink)
     {
-        _turn++;
+        _roundRobinCounter++;
         foreach (var position in targets)
         {
-            if (_table[position] is not { Routes: not 0 } peer) continue;
+            if (_peersByPosition[position] is not { Routes: not 0 } peer) continue;
             switch (_options.Policy)
             {
-                case LinkPolicy.Passive: perLink[peer.Best.Index] |= peer.Set.Bits; break;
-                case LinkPolicy.RoundRobin: perLink[InTurn(peer.Routes)] |= peer.Set.Bits; break;
+                case LinkPolicy.Passive: perLink[peer.BestLink.Index] |= peer.Set.Bits; break;
+                case LinkPolicy.RoundRobin: perLink[NextRoundRobinLink(peer.Routes)] |= peer.Set.Bits; break;
                 default:
                     for (uint rest = peer.Routes; rest != 0; rest &= rest - 1) perLink[BitOperations.TrailingZeroCount(rest)] |= peer.Set.Bits;
                     break;
@@ -112,19 +112,19 @@ public sealed partial class LinkLayer
         }
     }
 
-    private int InTurn(uint routes)
+    private int NextRoundRobinLink(uint routes)
     {
-        for (var skip = _turn % (uint)BitOperations.PopCount(routes); skip > 0; skip--) routes &= routes - 1;
+        for (var skip = _roundRobinCounter % (uint)BitOperations.PopCount(routes); skip > 0; skip--) routes &= routes - 1;
         return BitOperations.TrailingZeroCount(routes);
     }
 
     /// <summary>Returns the nodes in the set whose path MTU on this link is smaller than the datagram.</summary>
-    private NodeSet Narrower(NodeSet set, LinkId link, int datagramBytes)
+    private NodeSet PeersNeedingFragments(NodeSet set, LinkId link, int datagramBytes)
     {
-        var narrow = NodeSet.Empty;
+        var needFragments = NodeSet.Empty;
         foreach (var position in set)
-            if (_table[position] is { } peer && peer.Links[link.Index].Path.Bytes < datagramBytes) narrow |= peer.Set;
-        return narrow;
+            if (_peersByPosition[position] is { } peer && peer.Links[link.Index].Path.Bytes < datagramBytes) needFragments |= peer.Set;
+        return needFragments;
     }
 
     private void SendToSet(Instant now, LinkId link, NodeSet set, BodyKind kind, ReadOnlySpan<byte> payload, ILinkEffects effects)
@@ -135,28 +135,28 @@ public sealed partial class LinkLayer
         EndSealed(link, datagram);
     }
 
-    private void SendPieces(Instant now, LinkId link, NodeSet set, BodyTarget? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
+    private void SendFragments(Instant now, LinkId link, NodeSet set, BodyTarget? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         var path = _options.DatagramBytesMax;
         foreach (var position in set)
-            if (_table[position] is { } peer) path = Math.Min(path, peer.Links[link.Index].Path.Bytes);
-        var pieceBytes = Math.Min(path - FragmentOverhead, frame.Length);
-        var count = (frame.Length + pieceBytes - 1) / pieceBytes;
+            if (_peersByPosition[position] is { } peer) path = Math.Min(path, peer.Links[link.Index].Path.Bytes);
+        var fragmentBytes = Math.Min(path - FragmentOverhead, frame.Length);
+        var count = (frame.Length + fragmentBytes - 1) / fragmentBytes;
         Invariant.Holds(count <= FragmentHeader.CountMax, "LINKS-4", $"{frame.Length} bytes in {count} fragments");
         var number = ++_fragmentedFrames;
         for (var index = 0; index < count; index++)
         {
-            var header = new FragmentHeader(number, (byte)index, (byte)count, frame.Length, pieceBytes);
-            var piece = frame[header.Offset..Math.Min(frame.Length, header.Offset + pieceBytes)];
+            var header = new FragmentHeader(number, (byte)index, (byte)count, frame.Length, fragmentBytes);
+            var fragment = frame[header.Offset..Math.Min(frame.Length, header.Offset + fragmentBytes)];
             var kind = target is null ? BodyKind.Fragment : BodyKind.TargetedFragment;
-            var body = BeginSealed(now, link, set, kind, (target is null ? 0 : BodyTarget.Bytes) + FragmentHeader.Bytes + piece.Length, effects, out var datagram);
+            var body = BeginSealed(now, link, set, kind, (target is null ? 0 : BodyTarget.Bytes) + FragmentHeader.Bytes + fragment.Length, effects, out var datagram);
             if (target is { } bound)
             {
                 bound.Write(body);
                 body = body[BodyTarget.Bytes..];
             }
             header.Write(body);
-            piece.CopyTo(body[FragmentHeader.Bytes..]);
+            fragment.CopyTo(body[FragmentHeader.Bytes..]);
             EndSealed(link, datagram);
         }
     }
@@ -164,16 +164,16 @@ public sealed partial class LinkLayer
     /// <summary>Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call <see cref="EndSealed"/>.</summary>
     private Span<byte> BeginSealed(Instant now, LinkId link, NodeSet set, BodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
     {
-        datagram = Room(link, set, WireHeader.Overhead + 1 + bytes, effects);
-        NoteSent(now, link, set, datagram.Length);
+        datagram = ReserveDatagram(link, set, WireHeader.Overhead + 1 + bytes, effects);
+        RecordSend(now, link, set, datagram.Length);
         datagram[WireHeader.Bytes] = (byte)kind;
         return datagram[(WireHeader.Bytes + 1)..^ICipher.TagBytes];
     }
 
     private void EndSealed(LinkId link, Span<byte> datagram) =>
-        SealInPlace(link, WireClass.Sealed, ++_counters[link.Index], _sealing[link.Index], datagram);
+        SealInPlace(link, WireClass.Sealed, ++_sendCounters[link.Index], _sendCiphers[link.Index], datagram);
 
-    private Span<byte> Room(LinkId link, NodeSet set, int bytes, ILinkEffects effects)
+    private Span<byte> ReserveDatagram(LinkId link, NodeSet set, int bytes, ILinkEffects effects)
     {
         var batch = _batches[link.Index];
         if (!batch.Fits(set, bytes)) FlushLink(link, effects);
@@ -183,7 +183,7 @@ public sealed partial class LinkLayer
     private void SealInPlace(LinkId link, WireClass wireClass, ulong counter, ICipher cipher, Span<byte> datagram)
     {
         var header = new WireHeader(
-            WireHeader.CurrentVersion, wireClass, _keys.Id(_keys.Active), link, _options.Self, datagram.Length, counter, _boot.Short);
+            WireHeader.CurrentVersion, wireClass, _keys.Id(_keys.ActiveSlot), link, _options.Self, datagram.Length, counter, _incarnation.Short);
         header.Write(datagram);
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
@@ -191,16 +191,16 @@ public sealed partial class LinkLayer
         cipher.Seal(nonce, datagram[..WireHeader.Bytes], body[..^ICipher.TagBytes], body);
     }
 
-    private void NoteSent(Instant now, LinkId link, NodeSet set, int bytes)
+    private void RecordSend(Instant now, LinkId link, NodeSet set, int bytes)
     {
         foreach (var position in set)
         {
-            if (_table[position] is not { } peer) continue;
+            if (_peersByPosition[position] is not { } peer) continue;
             var at = peer.Links[link.Index];
             at.LastSent = now;
             if (bytes <= _options.DatagramBytesMin || bytes > at.Path.Bytes) continue;
-            at.Path.NoteLarge(now, _verifyPace);
-            Arm(at.Path.Next);
+            at.Path.OnLargeDatagramSent(now, _mtuVerifyInterval);
+            ScheduleTick(at.Path.NextDeadline);
         }
     }
 
@@ -217,16 +217,16 @@ public sealed partial class LinkLayer
             foreach (var link in _linkOrder)
             {
                 if ((peer.Routes & (1 << link.Index)) == 0) continue;
-                peer.Best = link;
+                peer.BestLink = link;
                 break;
             }
-            var path = NarrowestPath(peer);
+            var path = SmallestPathMtu(peer);
             routed = Math.Min(routed, path);
             if (peer.State != PeerState.Reachable) continue;
             limit = Math.Min(limit, path);
             any = true;
         }
-        _routedPathMin = routed;
+        _routedMtuMin = routed;
         var frameBytes = (any ? limit : _options.DatagramBytesMin) - FrameOverhead;
         if (frameBytes == FrameBytesMax) return;
         FrameBytesMax = frameBytes;
@@ -237,18 +237,18 @@ public sealed partial class LinkLayer
     private static byte RoutesTo(Peer peer)
     {
         if (peer.State is PeerState.Unknown or PeerState.Dead) return 0;
-        int up = 0, half = 0;
+        int up = 0, oneWay = 0;
         foreach (var link in peer.Links)
         {
             if (link.State == LinkState.Up) up |= 1 << link.Id.Index;
-            if (link.State == LinkState.OneWay) half |= 1 << link.Id.Index;
+            if (link.State == LinkState.OneWay) oneWay |= 1 << link.Id.Index;
         }
-        return (byte)(up != 0 ? up : half);
+        return (byte)(up != 0 ? up : oneWay);
     }
 
-    private int NarrowestPath(Peer peer)
+    private int SmallestPathMtu(Peer peer)
     {
-        if (_options.Policy == LinkPolicy.Passive) return peer.Links[peer.Best.Index].Path.Bytes;
+        if (_options.Policy == LinkPolicy.Passive) return peer.Links[peer.BestLink.Index].Path.Bytes;
         var narrowest = _options.DatagramBytesMax;
         foreach (var link in peer.Links)
             if ((peer.Routes & (1 << link.Id.Index)) != 0) narrowest = Math.Min(narrowest, link.Path.Bytes);

@@ -13,51 +13,51 @@ public sealed partial class LinkLayer : IDisposable
     private const int TickPassesMax = 4;
 
     private LinkOptions _options;
-    private readonly BootId _boot;
+    private readonly IncarnationId _incarnation;
     private readonly ICipherSuite _ciphers;
     private readonly Random _random;
     private int _self;
-    private Peer?[] _table;
+    private Peer?[] _peersByPosition;
     private Peer[] _peers;
     private readonly long[] _drops = new long[Enum.GetValues<DropReason>().Length];
     private readonly byte[] _product;
-    private readonly byte[] _opened = GC.AllocateArray<byte>(ushort.MaxValue, pinned: true);
+    private readonly byte[] _plaintext = GC.AllocateArray<byte>(ushort.MaxValue, pinned: true);
     private readonly byte[] _challengeSecret = GC.AllocateArray<byte>(KeyRing.KeyBytes, pinned: true);
     private KeyRing _keys;
     private Instant _nextDue = Instant.Never;
     private bool _hasLeft;
 
     /// <exception cref="ArgumentException">The options are invalid or inconsistent.</exception>
-    public LinkLayer(LinkOptions options, BootId boot, ICipherSuite ciphers, Random random)
+    public LinkLayer(LinkOptions options, IncarnationId incarnation, ICipherSuite ciphers, Random random)
     {
         CheckOptions(options);
         _options = options;
-        _boot = boot;
+        _incarnation = incarnation;
         _ciphers = ciphers;
         _random = random;
         _self = options.Nodes.Position(options.Self);
-        _table = new Peer?[options.Nodes.Count];
-        for (var position = 0; position < _table.Length; position++)
-            if (position != _self) _table[position] = new Peer(position, options.Nodes[position], options);
-        _peers = [.. _table.OfType<Peer>()];
+        _peersByPosition = new Peer?[options.Nodes.Count];
+        for (var position = 0; position < _peersByPosition.Length; position++)
+            if (position != _self) _peersByPosition[position] = new Peer(position, options.Nodes[position], options);
+        _peers = [.. _peersByPosition.OfType<Peer>()];
         _product = HandshakeBody.EncodeProduct(options.ProductVersion);
         _keys = new KeyRing(options.Keys, options.ClusterName, ciphers);
-        _keys.DeriveChallengeSecret(options.Self, boot, _challengeSecret);
-        _handshakes = Draw().Low;
+        _keys.DeriveChallengeSecret(options.Self, incarnation, _challengeSecret);
+        _handshakeCounter = GenerateChallenge().Low;
         _neighbours = options.Nodes.All.Without(_self);
         _reachable = NodeSet.Of(_self);
-        SetPaces();
+        ComputeIntervals();
         _linkOrder = OrderLinks(options);
-        _sealing = new ICipher[options.LinkCount];
-        _counters = new ulong[options.LinkCount];
+        _sendCiphers = new ICipher[options.LinkCount];
+        _sendCounters = new ulong[options.LinkCount];
         _batches = new DatagramBatch[options.LinkCount];
         for (byte link = 0; link < _batches.Length; link++)
         {
             _batches[link] = new DatagramBatch();
-            _sealing[link] = DeriveSealing(link);
+            _sendCiphers[link] = DeriveSendCipher(link);
         }
         FrameBytesMax = options.DatagramBytesMin - FrameOverhead;
-        _routedPathMin = options.DatagramBytesMin;
+        _routedMtuMin = options.DatagramBytesMin;
     }
 
     /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
@@ -70,17 +70,17 @@ public sealed partial class LinkLayer : IDisposable
     public NodeSet Reachable => _reachable;
 
     /// <summary>True if any peer with a session supports only wire version 1.</summary>
-    public bool HasOlderPeers => Array.Exists(_peers, static peer => peer.Session is { NamesNodes: false });
+    public bool HasOlderPeers => Array.Exists(_peers, static peer => peer.Session is { UsesNodeIds: false });
 
     /// <summary>This node's incarnation id.</summary>
-    public BootId Boot => _boot;
+    public IncarnationId Incarnation => _incarnation;
 
     /// <summary>Starts the handshake with all peers.</summary>
     public void Start(Instant now, ILinkEffects effects)
     {
         foreach (var peer in _peers)
-            foreach (var link in peer.Links) link.BeatBy(now);
-        Arm(now);
+            foreach (var link in peer.Links) link.ForceHeartbeatBy(now);
+        ScheduleTick(now);
         OnTick(now, effects);
     }
 
@@ -92,7 +92,7 @@ public sealed partial class LinkLayer : IDisposable
         if (!TryOpen(link, source, datagram, out var peer, out var header, out var body, out var reason))
         {
             Drop(reason);
-            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.SealedOtherwiseAt = now;   // the source address has been checked against this peer
+            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.KeyMismatchAt = now;   // the source address has been checked against this peer
             return;
         }
 
@@ -105,23 +105,23 @@ public sealed partial class LinkLayer : IDisposable
     public void OnTick(Instant now, ILinkEffects effects)
     {
         if (now < _nextDue || _hasLeft) return;
-        for (var pass = 0; pass < TickPassesMax && _nextDue <= now; pass++) ServeAll(now, effects);
+        for (var pass = 0; pass < TickPassesMax && _nextDue <= now; pass++) RunAllTimers(now, effects);
         FlushControl(effects);
     }
 
     /// <summary>Returns true if the link to the peer works in both directions.</summary>
     public bool IsUp(NodeId peer, LinkId link) =>
-        _options.Nodes.TryPosition(peer, out var position) && _table[position] is { } known && known.Links[link.Index].State == LinkState.Up;
+        _options.Nodes.TryGetPosition(peer, out var position) && _peersByPosition[position] is { } known && known.Links[link.Index].State == LinkState.Up;
 
     /// <summary>Handles an unauthenticated sign that a peer has crashed by starting a burst of probes.</summary>
     public void OnHint(Instant now, NodeId peer, LinkHint hint, ILinkEffects effects)
     {
-        if (_hasLeft || !_options.Nodes.TryPosition(peer, out var position) || _table[position] is not { } hinted) return;
+        if (_hasLeft || !_options.Nodes.TryGetPosition(peer, out var position) || _peersByPosition[position] is not { } hinted) return;
         if (!hinted.HearsAny || hinted.HintAt is not null) return;
         hinted.HintAt = now;
-        Arm(HintDeadline(hinted, now));
-        foreach (var link in hinted.Links) BeginProbes(now, hinted, link, SilenceBase(link, now), isBurst: true);
-        Tell(now, hinted, effects);
+        ScheduleTick(HintDeadline(hinted, now));
+        foreach (var link in hinted.Links) BeginProbes(now, hinted, link, TimeoutStart(link, now), isBurst: true);
+        BroadcastSuspicion(now, hinted, effects);
         FlushControl(effects);
     }
 
@@ -130,8 +130,8 @@ public sealed partial class LinkLayer : IDisposable
     {
         if (_hasLeft) return;
         ProbeQuietPeers(now, now);
-        if (_toldAll is { } told && now < told + _pace) return;
-        _toldAll = now;
+        if (_lastSuspicionBroadcast is { } lastBroadcast && now < lastBroadcast + _heartbeatInterval) return;
+        _lastSuspicionBroadcast = now;
         SendSuspicion(now, NodeSet.Empty, _reachable.Without(_self), TimeSpan.Zero, effects);
         FlushControl(effects);
     }
@@ -139,18 +139,18 @@ public sealed partial class LinkLayer : IDisposable
     /// <summary>Handles a stall of this node. Silence before <paramref name="now"/> is disregarded, so every peer gets a full link_down to respond.</summary>
     public void OnStall(Instant now)
     {
-        _evidenceFrom = now;
+        _lastStallEnd = now;
         foreach (var peer in _peers)
         {
             peer.HintAt = null;
-            peer.IsToldOf = false;
+            peer.IsSuspicionSent = false;
             foreach (var link in peer.Links)
             {
                 EndProbes(link);
-                link.BeatBy(now);
+                link.ForceHeartbeatBy(now);
             }
         }
-        Arm(now);
+        ScheduleTick(now);
     }
 
     /// <summary>Sets the ring neighbours. They get a heartbeat every link_down/4; other peers get one every 2 s.</summary>
@@ -160,9 +160,9 @@ public sealed partial class LinkLayer : IDisposable
         _neighbours = neighbours;
         foreach (var position in changed & _options.Nodes.All.Without(_self))
         {
-            if (_table[position] is not { Session: not null } peer) continue;
-            foreach (var link in peer.Links) link.BeatBy(now);
-            Arm(now);
+            if (_peersByPosition[position] is not { Session: not null } peer) continue;
+            foreach (var link in peer.Links) link.ForceHeartbeatBy(now);
+            ScheduleTick(now);
         }
     }
 
@@ -172,7 +172,7 @@ public sealed partial class LinkLayer : IDisposable
         if (_hasLeft) return;
         Flush(effects);
         for (var copy = 0; copy < 2; copy++)
-            foreach (var link in _linkOrder) SendToSet(now, link, Acquainted(), BodyKind.Leaving, default, effects);
+            foreach (var link in _linkOrder) SendToSet(now, link, PeersWithSession(), BodyKind.Leaving, default, effects);
         Flush(effects);
         _hasLeft = true;
     }
@@ -186,10 +186,10 @@ public sealed partial class LinkLayer : IDisposable
         _keys.Dispose();
         _keys = ring;
         foreach (var peer in _peers) peer.Session?.Rekey(ring);
-        for (byte link = 0; link < _sealing.Length; link++)
+        for (byte link = 0; link < _sendCiphers.Length; link++)
         {
-            _sealing[link].Dispose();
-            _sealing[link] = DeriveSealing(link);
+            _sendCiphers[link].Dispose();
+            _sendCiphers[link] = DeriveSendCipher(link);
         }
     }
 
@@ -197,19 +197,19 @@ public sealed partial class LinkLayer : IDisposable
     public long Dropped(DropReason reason) => _drops[(int)reason];
 
     /// <summary>Returns the status of every peer and its links.</summary>
-    public IReadOnlyList<PeerStatus> Describe(Instant now) =>
+    public IReadOnlyList<PeerStatus> GetStatus(Instant now) =>
         [.. _peers.Select(peer => new PeerStatus(
-            peer.Node, peer.Session?.Boot ?? default, peer.Product, peer.State, peer.Row ?? NodeSet.Empty,
+            peer.Node, peer.Session?.Incarnation ?? default, peer.ProductVersion, peer.State, peer.Row ?? NodeSet.Empty,
             [.. peer.Links.Select(link => new LinkStatus(
                 link.Id, link.State, link.Hears, link.HeardByPeer, link.Rtt, link.Loss.Value, link.Path.Bytes,
                 link.LastHeard is { } heard ? now - heard : null, link.RoundTrips.Read()))])
-        { WireVersion = peer.WireVersion, ConfigurationDigest = peer.ConfigurationDigest, SealedOtherwise = peer.SealedOtherwiseAt is { } at ? now - at : null })];
+        { WireVersion = peer.WireVersion, ConfigurationDigest = peer.ConfigurationDigest, SinceKeyMismatch = peer.KeyMismatchAt is { } at ? now - at : null })];
 
     /// <summary>Zeroes all keys.</summary>
     public void Dispose()
     {
         _keys.Dispose();
-        foreach (var cipher in _sealing) cipher.Dispose();
+        foreach (var cipher in _sendCiphers) cipher.Dispose();
         foreach (var peer in _peers) peer.Session?.Dispose();
         CryptographicOperations.ZeroMemory(_challengeSecret);
     }
@@ -222,36 +222,36 @@ public sealed partial class LinkLayer : IDisposable
             throw new ArgumentException(
                 $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SmallestPathBytes} to {DatagramBatch.BytesMax}", nameof(options));
         }
-        if (options.LinkDown <= TimeSpan.Zero || options.FarHeartbeat <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
+        if (options.LinkDown <= TimeSpan.Zero || options.NonNeighbourHeartbeat <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
     }
 
-    private void ServeAll(Instant now, ILinkEffects effects)
+    private void RunAllTimers(Instant now, ILinkEffects effects)
     {
         _nextDue = Instant.Never;
         foreach (var peer in _peers)
         {
-            JudgeHint(now, peer, effects);
-            foreach (var link in peer.Links) Serve(now, peer, link, effects);
+            CheckHintTimeout(now, peer, effects);
+            foreach (var link in peer.Links) RunLinkTimers(now, peer, link, effects);
         }
     }
 
-    private void SetPaces()
+    private void ComputeIntervals()
     {
-        _pace = _options.LinkDown / 4;
-        _verifyPace = _options.LinkDown * 2 < VerifyPaceMax ? _options.LinkDown * 2 : VerifyPaceMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
-        _newsPace = TimeSpan.FromTicks(Math.Min((_pace / 4).Ticks, NewsPaceMax.Ticks));
-        _retryPace = TimeSpan.FromTicks(Math.Clamp((_options.LinkDown * RetryPaceShare).Ticks, RetryPaceMin.Ticks, RetryPaceMax.Ticks));
+        _heartbeatInterval = _options.LinkDown / 4;
+        _mtuVerifyInterval = _options.LinkDown * 2 < MtuVerifyIntervalMax ? _options.LinkDown * 2 : MtuVerifyIntervalMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
+        _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateIntervalMax.Ticks));
+        _retryInterval = TimeSpan.FromTicks(Math.Clamp((_options.LinkDown * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
     }
 
     private void Drop(DropReason reason) => _drops[(int)reason]++;
 
-    private void Arm(Instant at)
+    private void ScheduleTick(Instant at)
     {
         if (at < _nextDue) _nextDue = at;
     }
 
-    private ICipher DeriveSealing(byte link) =>
-        _keys.Traffic(_keys.Active, _options.Self, _boot, new LinkId(link), _ciphers.Preferred);
+    private ICipher DeriveSendCipher(byte link) =>
+        _keys.CreateTrafficCipher(_keys.ActiveSlot, _options.Self, _incarnation, new LinkId(link), _ciphers.Preferred);
 
     private static LinkId[] OrderLinks(LinkOptions options) =>
         [.. Enumerable.Range(0, options.LinkCount)
@@ -262,12 +262,12 @@ public sealed partial class LinkLayer : IDisposable
 
 /// <summary>The status of one peer.</summary>
 /// <param name="Node">The peer's node id.</param>
-/// <param name="Boot">The peer's accepted incarnation, or the default value before the first handshake.</param>
+/// <param name="Incarnation">The peer's accepted incarnation, or the default value before the first handshake.</param>
 /// <param name="ProductVersion">The product version from the peer's last handshake, at most 32 printable characters. Empty until a handshake has completed or been rejected as incompatible.</param>
 /// <param name="State">The peer's reachability.</param>
 /// <param name="Hears">The nodes with which the peer reports two-way contact.</param>
 /// <param name="Links">The status of each link to the peer.</param>
-public sealed record PeerStatus(NodeId Node, BootId Boot, string ProductVersion, PeerState State, NodeSet Hears, IReadOnlyList<LinkStatus> Links)
+public sealed record PeerStatus(NodeId Node, IncarnationId Incarnation, string ProductVersion, PeerState State, NodeSet Hears, IReadOnlyList<LinkStatus> Links)
 {
     /// <summary>The highest wire version that both nodes support, or 0 if it is unknown or there is none.</summary>
     public byte WireVersion { get; init; }
@@ -276,7 +276,7 @@ public sealed record PeerStatus(NodeId Node, BootId Boot, string ProductVersion,
     public ulong ConfigurationDigest { get; init; }
 
     /// <summary>The time since a datagram from the peer's address last failed to decrypt with this node's keys, or null if none has failed.</summary>
-    public TimeSpan? SealedOtherwise { get; init; }
+    public TimeSpan? SinceKeyMismatch { get; init; }
 }
 
 /// <summary>The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples. <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.</summary>

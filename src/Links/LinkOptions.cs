@@ -48,7 +48,7 @@ public sealed record LinkOptions
     public TimeSpan LinkDown { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The heartbeat interval for peers that are not ring neighbours.</summary>
-    public TimeSpan FarHeartbeat { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan NonNeighbourHeartbeat { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The cluster keys. Exactly one must be active.</summary>
     public required IReadOnlyList<ClusterKey> Keys { get; init; }
@@ -72,5 +72,5 @@ public sealed record LinkOptions
     internal byte WireVersionMin { get; init; } = WireHeader.CurrentVersion;
 
     /// <summary>The highest wire version that this build supports.</summary>
-    internal byte WireVersionMax { get; init; } = WireHeader.NamesNodes;
+    internal byte WireVersionMax { get; init; } = WireHeader.NodeIdsVersion;
 }

@@ -14,7 +14,7 @@ internal sealed class LossMeter
     private int _slot;
     private Instant _slotEnds;
     private uint _highest;
-    private bool _any;
+    private bool _hasSample;
 
     /// <summary>The loss rate from 0 to 1, or null until two reports have arrived.</summary>
     public double? Value
@@ -34,23 +34,23 @@ internal sealed class LossMeter
     /// <summary>Records the arrival of the report with this sequence number.</summary>
     public void Record(Instant now, uint sequence)
     {
-        Turn(now);
+        RotateSlots(now);
         var gap = unchecked(sequence - _highest);
-        if (_any && gap is > 0 and <= GapMax) _missed[_slot] += (int)gap - 1;
-        else if (_any && unchecked(_highest - sequence) <= GapMax && _missed[_slot] > 0) _missed[_slot]--;
-        if (!_any || gap <= GapMax || unchecked(_highest - sequence) > GapMax) _highest = sequence;
+        if (_hasSample && gap is > 0 and <= GapMax) _missed[_slot] += (int)gap - 1;
+        else if (_hasSample && unchecked(_highest - sequence) <= GapMax && _missed[_slot] > 0) _missed[_slot]--;
+        if (!_hasSample || gap <= GapMax || unchecked(_highest - sequence) > GapMax) _highest = sequence;
         _received[_slot]++;
-        _any = true;
+        _hasSample = true;
     }
 
     public void Reset()
     {
         Array.Clear(_received);
         Array.Clear(_missed);
-        _any = false;
+        _hasSample = false;
     }
 
-    private void Turn(Instant now)
+    private void RotateSlots(Instant now)
     {
         if (now < _slotEnds) return;
         var idle = now - _slotEnds;

@@ -32,7 +32,7 @@ internal static class NodeList
             var id = BinaryPrimitives.ReadUInt16LittleEndian(bytes[at..]);
             if (id <= previous) return false;
             previous = id;
-            if (nodes.TryPosition(new NodeId(id), out var position)) set = set.With(position);
+            if (nodes.TryGetPosition(new NodeId(id), out var position)) set = set.With(position);
         }
 
         return true;

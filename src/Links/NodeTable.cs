@@ -35,7 +35,7 @@ public sealed class NodeTable
     public NodeId this[int position] => _nodes[position];
 
     /// <summary>Gets the position of a node. Returns false if the node is not configured.</summary>
-    public bool TryPosition(NodeId node, out int position)
+    public bool TryGetPosition(NodeId node, out int position)
     {
         position = _positions[node.Value];
         return position >= 0;
@@ -44,7 +44,7 @@ public sealed class NodeTable
     /// <summary>The position of a node that is known to be configured.</summary>
     /// <exception cref="ArgumentException">The node is not configured.</exception>
     public int Position(NodeId node) =>
-        TryPosition(node, out var position) ? position : throw new ArgumentException($"node {node} is not configured", nameof(node));
+        TryGetPosition(node, out var position) ? position : throw new ArgumentException($"node {node} is not configured", nameof(node));
 
     /// <summary>Returns true if both tables contain the same nodes, so that sets need no translation between them.</summary>
     public bool HasSameNodes(NodeTable other) => _nodes.AsSpan().SequenceEqual(other._nodes);
@@ -55,7 +55,7 @@ public sealed class NodeTable
         var translated = NodeSet.Empty;
         foreach (var position in set & from.All)
         {
-            if (TryPosition(from[position], out var here)) translated = translated.With(here);
+            if (TryGetPosition(from[position], out var here)) translated = translated.With(here);
         }
 
         return translated;

@@ -8,9 +8,9 @@ internal sealed class Session : IDisposable
     private readonly NodeId _node;
     private ICipher[,] _ciphers;
 
-    public Session(KeyRing keys, NodeId node, BootId boot, int links, SealAlgorithm algorithm, byte wireVersion)
+    public Session(KeyRing keys, NodeId node, IncarnationId incarnation, int links, SealAlgorithm algorithm, byte wireVersion)
     {
-        Boot = boot;
+        Incarnation = incarnation;
         _node = node;
         WireVersion = wireVersion;
         _algorithm = algorithm;
@@ -19,13 +19,13 @@ internal sealed class Session : IDisposable
         _ciphers = Derive(keys);
     }
 
-    public BootId Boot { get; }
+    public IncarnationId Incarnation { get; }
 
     /// <summary>The highest wire version that both nodes support.</summary>
     public byte WireVersion { get; }
 
     /// <summary>True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.</summary>
-    public bool NamesNodes => WireVersion >= WireHeader.NamesNodes;
+    public bool UsesNodeIds => WireVersion >= WireHeader.NodeIdsVersion;
 
     /// <summary>True after the peer announced its shutdown. The session then accepts no more datagrams.</summary>
     public bool HasLeft { get; set; }
@@ -38,7 +38,7 @@ internal sealed class Session : IDisposable
     public bool WasReplaced { get; set; }
 
     /// <summary>Returns true if this session belongs to the given incarnation. A returning incarnation must reuse its ended session, whose replay windows reject its old datagrams.</summary>
-    public bool IsOf(NodeId node, BootId boot) => _node == node && Boot == boot;
+    public bool BelongsTo(NodeId node, IncarnationId incarnation) => _node == node && Incarnation == incarnation;
 
     /// <summary>Derives new ciphers from other cluster keys. The incarnation and the replay windows are kept.</summary>
     public void Rekey(KeyRing keys)
@@ -60,7 +60,7 @@ internal sealed class Session : IDisposable
         var ciphers = new ICipher[keys.Count, _windows.Length];
         for (var slot = 0; slot < keys.Count; slot++)
             for (byte link = 0; link < _windows.Length; link++)
-                ciphers[slot, link] = keys.Traffic(slot, _node, Boot, new LinkId(link), _algorithm);
+                ciphers[slot, link] = keys.CreateTrafficCipher(slot, _node, Incarnation, new LinkId(link), _algorithm);
         return ciphers;
     }
 }
@@ -90,7 +90,7 @@ internal sealed class Peer
     public Session? Session { get; set; }
 
     /// <summary>The product version from the last handshake that completed or was rejected as incompatible. Empty before that.</summary>
-    public string Product { get; set; } = "";
+    public string ProductVersion { get; set; } = "";
 
     /// <summary>The highest wire version that both nodes support according to the last handshake, or 0 if it is unknown or there is none.</summary>
     public byte WireVersion { get; set; }
@@ -99,10 +99,10 @@ internal sealed class Peer
     public ulong ConfigurationDigest { get; set; }
 
     /// <summary>The last time a datagram from the peer's address failed to decrypt with this node's keys, or null if none has failed.</summary>
-    public Instant? SealedOtherwiseAt { get; set; }
+    public Instant? KeyMismatchAt { get; set; }
 
     /// <summary>True if the local configuration changed and the peer has not yet answered a hello that carries the new digest.</summary>
-    public bool OwesAnswer { get; set; }
+    public bool NeedsDigestUpdate { get; set; }
 
     public PeerState State { get; set; }
 
@@ -113,22 +113,22 @@ internal sealed class Peer
     public byte Routes { get; set; }
 
     /// <summary>The link that the passive policy uses. Valid only while <see cref="Routes"/> is not 0.</summary>
-    public LinkId Best { get; set; }
+    public LinkId BestLink { get; set; }
 
     /// <summary>The time of the crash hint that probes are currently checking, or null if there is none.</summary>
     public Instant? HintAt { get; set; }
 
     /// <summary>True if the other peers have been sent a suspicion message about this peer's current silence.</summary>
-    public bool IsToldOf { get; set; }
+    public bool IsSuspicionSent { get; set; }
 
     /// <summary>The time at which the last suspicion message about this peer was sent.</summary>
-    public Instant ToldAt { get; set; } = new(long.MinValue / 2);
+    public Instant SuspicionSentAt { get; set; } = new(long.MinValue / 2);
 
     /// <summary>The number of consecutive handshakes that the peer answered while it reported receiving no other traffic from this node.</summary>
-    public int UnheardAnswers { get; set; }
+    public int OneWayHandshakes { get; set; }
 
     /// <summary>The peer's timestamp in the newest report from its current incarnation, and the local arrival time. Null before the first report.</summary>
-    public (uint Stamp, Instant At)? Newest { get; set; }
+    public (uint Stamp, Instant At)? NewestReport { get; set; }
 
     /// <summary>The outstanding challenge that this node sent to the peer.</summary>
     public ChallengeBits Challenge { get; set; }
@@ -136,7 +136,7 @@ internal sealed class Peer
     public Instant ChallengeSince { get; set; }
 
     /// <summary>The last challenge that the peer echoed, used to ignore duplicates of that reply on other links.</summary>
-    public ChallengeBits Answered { get; set; }
+    public ChallengeBits LastEchoedChallenge { get; set; }
 
     /// <summary>The last time this peer was reported as incompatible.</summary>
     public Instant? IncompatibleAt { get; set; }
@@ -195,22 +195,22 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public Instant? LastHeard { get; set; }
 
     /// <summary>True if the peer sends on this link at the ring neighbour heartbeat interval rather than the longer non-neighbour interval.</summary>
-    public bool PeerIsNear { get; set; } = true;
+    public bool PeerIsNeighbour { get; set; } = true;
 
     /// <summary>The time at which the next heartbeat or hello is due.</summary>
-    public Instant NextBeat { get; set; } = Instant.Never;
+    public Instant NextHeartbeat { get; set; } = Instant.Never;
 
     /// <summary>True if the next heartbeat reports a change, so it must be sent even if other traffic is flowing.</summary>
-    public bool HasNews { get; set; }
+    public bool HasUpdate { get; set; }
 
     /// <summary>Forces a heartbeat no later than <paramref name="at"/>, to report a change or to make first contact.</summary>
-    public void BeatBy(Instant at)
+    public void ForceHeartbeatBy(Instant at)
     {
-        HasNews = true;
-        if (at < NextBeat) NextBeat = at;
+        HasUpdate = true;
+        if (at < NextHeartbeat) NextHeartbeat = at;
     }
 
-    public Instant LastBeat { get; set; } = new(long.MinValue / 2);
+    public Instant LastHeartbeat { get; set; } = new(long.MinValue / 2);
 
     /// <summary>The last time any datagram other than a handshake was sent to the peer on this link.</summary>
     public Instant LastSent { get; set; } = new(long.MinValue / 2);
@@ -225,7 +225,7 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public Instant SilentSince { get; set; }
 
     /// <summary>The number of unanswered probes in the current series.</summary>
-    public int Unanswered { get; set; }
+    public int UnansweredProbes { get; set; }
 
     /// <summary>The number of probes still to be sent at the short burst interval.</summary>
     public int BurstLeft { get; set; }
@@ -235,9 +235,9 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public Instant LastProbe { get; set; }
 
     /// <summary>The latest timestamp received from the peer. This node's reports echo it to measure round-trip time.</summary>
-    public uint TheirStamp { get; set; }
+    public uint PeerTimestamp { get; set; }
 
-    public Instant TheirStampAt { get; set; }
+    public Instant PeerTimestampReceivedAt { get; set; }
 
     /// <summary>The smoothed round-trip time, or null until it has been measured.</summary>
     public TimeSpan? Rtt { get; set; }
@@ -247,21 +247,21 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
 
     public LossMeter Loss { get; } = new();
 
-    public PathSearch Path { get; } = new(options.DatagramBytesMin, options.DatagramBytesMax);
+    public PathMtuSearch Path { get; } = new(options.DatagramBytesMin, options.DatagramBytesMax);
 
-    /// <summary>The number of hellos answered in the second that began at <see cref="AnswersSince"/>.</summary>
-    public int Answers { get; set; }
+    /// <summary>The number of hellos answered in the second that began at <see cref="HelloRepliesSince"/>.</summary>
+    public int HelloReplies { get; set; }
 
-    public Instant AnswersSince { get; set; }
+    public Instant HelloRepliesSince { get; set; }
 
     /// <summary>Clears the state that belongs to the peer's previous incarnation. The path MTU is kept.</summary>
     public void Reset()
     {
         Hears = HeardByPeer = IsProbing = false;
-        PeerIsNear = true;
+        PeerIsNeighbour = true;
         LastHeard = null;
-        Sequence = TheirStamp = 0;
-        Unanswered = BurstLeft = 0;
+        Sequence = PeerTimestamp = 0;
+        UnansweredProbes = BurstLeft = 0;
         Rtt = null;
         Loss.Reset();
     }

@@ -8,40 +8,40 @@ internal sealed class Reassembly
     public const int FramesMax = 4;
 
     /// <summary>An upper bound on reordering, in frames. A frame number that appears older than this has wrapped around while this node was not a recipient.</summary>
-    private const uint BehindMax = 1 << 20;
+    private const uint ReorderMax = 1 << 20;
 
     private readonly Slot?[] _slots = new Slot?[FramesMax];
     private uint _newest;
-    private bool _any;
+    private bool _hasNewest;
 
     /// <summary>The result of adding a fragment.</summary>
     public enum Outcome
     {
         /// <summary>The fragment was stored, and the frame is still incomplete.</summary>
-        Kept,
+        Stored,
 
         /// <summary>The frame is complete.</summary>
         Complete,
 
         /// <summary>The fragment is a duplicate, possibly of an already completed frame.</summary>
-        Copy,
+        Duplicate,
 
         /// <summary>The fragment is inconsistent with its frame, or its frame was evicted.</summary>
-        Refused,
+        Rejected,
     }
 
     /// <summary>Adds a fragment whose header has been validated. <paramref name="frame"/> is valid until the next call.</summary>
-    public Outcome Add(in FragmentHeader header, ReadOnlySpan<byte> piece, out ReadOnlySpan<byte> frame)
+    public Outcome Add(in FragmentHeader header, ReadOnlySpan<byte> fragment, out ReadOnlySpan<byte> frame)
     {
         frame = default;
         var slot = Find(header);
-        if (slot is null) return Outcome.Refused;
-        if (slot.Header.Count != header.Count || slot.Header.FrameBytes != header.FrameBytes || slot.Header.PieceBytes != header.PieceBytes) return Outcome.Refused;
+        if (slot is null) return Outcome.Rejected;
+        if (slot.Header.Count != header.Count || slot.Header.FrameBytes != header.FrameBytes || slot.Header.FragmentBytes != header.FragmentBytes) return Outcome.Rejected;
         var bit = 1UL << header.Index;
-        if ((slot.Missing & bit) == 0) return Outcome.Copy;
+        if ((slot.Missing & bit) == 0) return Outcome.Duplicate;
         slot.Missing &= ~bit;
-        piece.CopyTo(slot.Bytes.AsSpan(header.Offset));
-        if (slot.Missing != 0) return Outcome.Kept;
+        fragment.CopyTo(slot.Bytes.AsSpan(header.Offset));
+        if (slot.Missing != 0) return Outcome.Stored;
         frame = slot.Bytes.AsSpan(0, header.FrameBytes);
         return Outcome.Complete;
     }
@@ -51,7 +51,7 @@ internal sealed class Reassembly
     {
         foreach (var slot in _slots)
             if (slot is not null) slot.IsUsed = false;
-        _any = false;
+        _hasNewest = false;
     }
 
     private Slot? Find(in FragmentHeader header)
@@ -60,14 +60,14 @@ internal sealed class Reassembly
         var slot = _slots[index] ??= new Slot();
         if (slot.IsUsed && slot.Header.Frame == header.Frame) return slot;
         var behind = unchecked(_newest - header.Frame);
-        if (_any && behind is > 0 and < BehindMax)
+        if (_hasNewest && behind is > 0 and < ReorderMax)
         {
             if (behind >= FramesMax || (slot.IsUsed && unchecked(slot.Header.Frame - header.Frame) < uint.MaxValue / 2)) return null;
         }
         else
         {
             _newest = header.Frame;
-            _any = true;
+            _hasNewest = true;
         }
         slot.IsUsed = true;
         slot.Header = header;

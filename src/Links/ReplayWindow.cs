@@ -10,30 +10,30 @@ internal sealed class ReplayWindow
     private const int Words = Size / 64;
     private readonly ulong[] _seen = new ulong[Words];
     private ulong _highest;
-    private bool _any;
+    private bool _hasHighest;
 
     /// <summary>Returns true if the counter has been seen or is older than the window.</summary>
     public bool IsStale(ulong counter)
     {
-        if (!_any || counter > _highest) return false;
+        if (!_hasHighest || counter > _highest) return false;
         return _highest - counter >= Size || (_seen[Word(counter)] & Bit(counter)) != 0;
     }
 
     /// <summary>Records the counter of an authentic datagram that passed <see cref="IsStale"/>.</summary>
     public void Accept(ulong counter)
     {
-        if (!_any || counter > _highest)
+        if (!_hasHighest || counter > _highest)
         {
             Advance(counter);
             _highest = counter;
-            _any = true;
+            _hasHighest = true;
         }
         _seen[Word(counter)] |= Bit(counter);
     }
 
     private void Advance(ulong counter)
     {
-        if (!_any || counter - _highest >= Size)
+        if (!_hasHighest || counter - _highest >= Size)
         {
             Array.Clear(_seen);
             return;

@@ -14,7 +14,7 @@ internal enum WireClass : byte
 
 /// <summary>The 24-byte plaintext header of each datagram. The whole header is authenticated as associated data.</summary>
 /// <remarks>Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation id u64.</remarks>
-internal readonly record struct WireHeader(byte Version, WireClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong BootShort)
+internal readonly record struct WireHeader(byte Version, WireClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)
 {
     /// <summary>The size of the header in bytes.</summary>
     public const int Bytes = 24;
@@ -26,7 +26,7 @@ internal readonly record struct WireHeader(byte Version, WireClass Class, byte K
     public const byte CurrentVersion = 1;
 
     /// <summary>The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.</summary>
-    public const byte NamesNodes = 2;
+    public const byte NodeIdsVersion = 2;
 
     /// <summary>The size of an AEAD nonce in bytes.</summary>
     public const int NonceBytes = 12;
@@ -51,13 +51,13 @@ internal readonly record struct WireHeader(byte Version, WireClass Class, byte K
         BinaryPrimitives.WriteUInt16LittleEndian(datagram[4..], Sender.Value);
         BinaryPrimitives.WriteUInt16LittleEndian(datagram[6..], (ushort)Length);
         BinaryPrimitives.WriteUInt64LittleEndian(datagram[8..], Counter);
-        BinaryPrimitives.WriteUInt64LittleEndian(datagram[16..], BootShort);
+        BinaryPrimitives.WriteUInt64LittleEndian(datagram[16..], ShortIncarnation);
     }
 
     /// <summary>Writes the AEAD nonce. For regular traffic it is the link index and the counter. For a handshake it is the low 32 bits of the incarnation id and a counter with a random start.</summary>
     public void WriteNonce(Span<byte> nonce)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == WireClass.Sealed ? Link.Index : (uint)BootShort);
+        BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == WireClass.Sealed ? Link.Index : (uint)ShortIncarnation);
         BinaryPrimitives.WriteUInt64LittleEndian(nonce[4..], Counter);
     }
 }

@@ -12,7 +12,7 @@ namespace Membership.Node;
 public static class Describe
 {
     /// <summary>Formats a view, for example <c>view regular 1.2a.9f3c51d0 members=(1,2) joined=(2)</c></summary>
-    public static string Of(View view)
+    public static string Format(View view)
     {
         var text = new StringBuilder(view.Transitional ? "view transitional " : "view regular ").Append(view.Id).Append(" members=");
         Append(text, view.Members);
@@ -22,14 +22,14 @@ public static class Describe
     }
 
     /// <summary>Formats a delivery, for example <c>deliver safe from=3 seq=12.0 counter=4 ring=1.2a.9f3c51d0 size=5</c></summary>
-    public static string Of(in Delivery delivery, int size) => string.Create(
+    public static string Format(in Delivery delivery, int size) => string.Create(
         CultureInfo.InvariantCulture,
-        $"deliver {Word(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} ring={delivery.Ring} size={size}");
+        $"deliver {EnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} ring={delivery.Ring} size={size}");
 
     /// <summary>Formats a group change, for example <c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>. Members are shown as node.session.</summary>
-    public static string Of(GroupChange change)
+    public static string Format(GroupChange change)
     {
-        var text = new StringBuilder("group \"").Append(change.Group).Append("\" ").Append(Word(change.Reason));
+        var text = new StringBuilder("group \"").Append(change.Group).Append("\" ").Append(EnumName(change.Reason));
         if (change.Joined.Count > 0) Append(text.Append(" joined="), change.Joined);
         if (change.Left.Count > 0) Append(text.Append(" left="), change.Left);
         Append(text.Append(" members="), change.Members);
@@ -37,12 +37,12 @@ public static class Describe
     }
 
     /// <summary>Formats a group message, for example <c>group "chat" message from=3.1 level=safe seq=12.0 counter=4 size=5</c></summary>
-    public static string Of(in GroupDelivery message, int size) => string.Create(
+    public static string Format(in GroupDelivery message, int size) => string.Create(
         CultureInfo.InvariantCulture,
-        $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} level={Word(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} size={size}");
+        $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} level={EnumName(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} size={size}");
 
     /// <summary>Formats a quorum state, for example <c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c></summary>
-    public static string Of(QuorumState state)
+    public static string Format(QuorumState state)
     {
         var word = state.IsQuorate ? "yes" : "no";
         var synchronizing = state.IsSynchronizing ? " synchronizing" : "";
@@ -50,45 +50,45 @@ public static class Describe
     }
 
     /// <summary>Formats an input as the method name and the services that received deliveries, for example <c>tick</c>, <c>acquire-locks</c> or <c>datagram+locks</c>.</summary>
-    public static string Of(in NodeInput input)
+    public static string Format(in NodeInput input)
     {
         var call = input.Call.StartsWith("On", StringComparison.Ordinal) ? input.Call[2..] : input.Call;
-        return input.Brought == Brought.Nothing ? Dashed(call) : $"{Dashed(call)}+{input.Brought.ToString().ToLowerInvariant().Replace(", ", "+", StringComparison.Ordinal)}";
+        return input.Delivered == DeliveryKinds.Nothing ? ToKebabCase(call) : $"{ToKebabCase(call)}+{input.Delivered.ToString().ToLowerInvariant().Replace(", ", "+", StringComparison.Ordinal)}";
     }
 
     /// <summary>Formats a diagnostic event of a node.</summary>
-    public static string Of(NodeFact fact, NodeTable nodes) => fact switch
+    public static string Format(NodeLogEvent fact, NodeTable nodes) => fact switch
     {
-        NodeFact.Ring ring => Of(ring.Fact, nodes),
-        NodeFact.Peer peer => $"node {peer.Node} (boot {peer.Boot.Short:x16}) is {Word(peer.State)} ({Word(peer.Reason)})",
-        NodeFact.Link link => $"link {link.LinkId} to node {link.Node} is {Word(link.State)}",
-        NodeFact.Incompatible other => $"node {other.Node} is incompatible: here {other.Mine}, there {other.Theirs}",
-        NodeFact.TablesDiffered other => $"tables of node {other.Node} differed at {other.Place.Era}.{other.Place.Step}",
-        NodeFact.LocksFreed freed => $"{freed.Locks.Count} locks that programs of node {freed.Locks.Node} had are free",
+        NodeLogEvent.Ring ring => Format(ring.Event, nodes),
+        NodeLogEvent.Peer peer => $"node {peer.Node} (boot {peer.Incarnation.Short:x16}) is {EnumName(peer.State)} ({EnumName(peer.Reason)})",
+        NodeLogEvent.Link link => $"link {link.LinkId} to node {link.Node} is {EnumName(link.State)}",
+        NodeLogEvent.Incompatible other => $"node {other.Node} is incompatible: here {other.Local}, there {other.Remote}",
+        NodeLogEvent.TablesDiverged other => $"tables of node {other.Node} differed at {other.Position.Era}.{other.Position.Step}",
+        NodeLogEvent.LocksFreed freed => $"{freed.Locks.Count} locks that programs of node {freed.Locks.Node} had are free",
         _ => fact.ToString(),
     };
 
     /// <summary>Formats a diagnostic event of the ring protocol.</summary>
-    public static string Of(TotemFact fact, NodeTable nodes) => fact switch
+    public static string Format(TotemLogEvent fact, NodeTable nodes) => fact switch
     {
-        TotemFact.StateChanged change => $"{Word(change.From)} -> {Word(change.To)} ring={change.Ring}",
-        TotemFact.Gathering gathering => OfGathering(gathering),
-        TotemFact.Consensus consensus => $"consensus on members={Set(consensus.Members, nodes)} ring={consensus.Ring}",
-        TotemFact.Committing committing => $"commit of ring={committing.Ring} accepted: proposed={Set(committing.Members, nodes)} mine={Set(committing.Proposal, nodes)}",
-        TotemFact.CommitRefused refused => $"commit of ring={refused.Ring} refused: proposed={Set(refused.Proposed, nodes)} mine={Set(refused.Mine, nodes)}",
-        TotemFact.Recovering recovering => string.Create(CultureInfo.InvariantCulture, $"recovering {recovering.Frames} frames of ring={recovering.Old} on ring={recovering.Ring}"),
-        TotemFact.HeldOut held => $"node {held.Peer} is held out for {Milliseconds(held.For)}",
-        TotemFact.Stalled stalled => $"this node was not scheduled for {Milliseconds(stalled.For)}{(stalled.Rejoins ? " and rejoins" : "")}",
-        TotemFact.Malformed malformed => $"malformed packet of node {malformed.Peer} dropped: {malformed.What}",
-        TotemFact.FailedToReceive failed => $"node {failed.Peer} does not receive beyond seq={failed.Aru}",
+        TotemLogEvent.StateChanged change => $"{EnumName(change.From)} -> {EnumName(change.To)} ring={change.Ring}",
+        TotemLogEvent.Gathering gathering => FormatGathering(gathering),
+        TotemLogEvent.Consensus consensus => $"consensus on members={FormatNodes(consensus.Members, nodes)} ring={consensus.Ring}",
+        TotemLogEvent.Committing committing => $"commit of ring={committing.Ring} accepted: proposed={FormatNodes(committing.Members, nodes)} mine={FormatNodes(committing.Proposal, nodes)}",
+        TotemLogEvent.CommitRefused refused => $"commit of ring={refused.Ring} refused: proposed={FormatNodes(refused.Proposed, nodes)} mine={FormatNodes(refused.LocalProposal, nodes)}",
+        TotemLogEvent.Recovering recovering => string.Create(CultureInfo.InvariantCulture, $"recovering {recovering.Frames} frames of ring={recovering.OldRing} on ring={recovering.Ring}"),
+        TotemLogEvent.HeldOut held => $"node {held.Peer} is held out for {Milliseconds(held.Duration)}",
+        TotemLogEvent.Stalled stalled => $"this node was not scheduled for {Milliseconds(stalled.Duration)}{(stalled.Rejoins ? " and rejoins" : "")}",
+        TotemLogEvent.Malformed malformed => $"malformed packet of node {malformed.Peer} dropped: {malformed.Description}",
+        TotemLogEvent.FailedToReceive failed => $"node {failed.Peer} does not receive beyond seq={failed.Aru}",
         _ => fact.ToString(),
     };
 
     /// <summary>Formats an enum value in kebab case, for example <c>TokenLost</c> as <c>token-lost</c>.</summary>
-    public static string Word<T>(T value)
-        where T : struct, Enum => Dashed(value.ToString());
+    public static string EnumName<T>(T value)
+        where T : struct, Enum => ToKebabCase(value.ToString());
 
-    private static string Dashed(string name)
+    private static string ToKebabCase(string name)
     {
         var text = new StringBuilder(name.Length + 4);
         for (var i = 0; i < name.Length; i++)
@@ -99,16 +99,16 @@ public static class Describe
         return text.ToString();
     }
 
-    private static string OfGathering(TotemFact.Gathering gathering)
+    private static string FormatGathering(TotemLogEvent.Gathering gathering)
     {
         var by = gathering.Peer is { } peer ? $" by node {peer}" : "";
         var after = gathering.Reason == GatherReason.TokenLost ? $" after {Milliseconds(gathering.SinceToken)}" : "";
-        return $"gather ({Word(gathering.Reason)}{by}{after}) ring={gathering.Ring}";
+        return $"gather ({EnumName(gathering.Reason)}{by}{after}) ring={gathering.Ring}";
     }
 
     private static string Milliseconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:F0}ms");
 
-    private static string Set(NodeSet set, NodeTable nodes) => $"({string.Join(',', nodes.Nodes(set & nodes.All))})";
+    private static string FormatNodes(NodeSet set, NodeTable nodes) => $"({string.Join(',', nodes.Nodes(set & nodes.All))})";
 
     private static void Append(StringBuilder text, IReadOnlyList<GroupMember> members) =>
         text.Append('(').AppendJoin(',', members.Select(member => $"{member.Node}.{member.Session}")).Append(')');

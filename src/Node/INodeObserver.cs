@@ -32,7 +32,7 @@ public interface INodeObserver
     }
 
     /// <summary>Asks the host to reload this node's configuration file and pass the result to <see cref="MembershipNode.OnFileRead"/>.</summary>
-    void ReadFile()
+    void ReloadRequested()
     {
     }
 
@@ -57,7 +57,7 @@ public interface INodeObserver
     }
 
     /// <summary>Reports that an accepted local message will not be delivered anywhere. This happens only when the node leaves. A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.</summary>
-    void Failed(ulong counter)
+    void MessageFailed(ulong counter)
     {
     }
 
@@ -82,7 +82,7 @@ public interface INodeObserver
     }
 
     /// <summary>Asks the local keeper to perform a fencing action on another node. The host passes the result to <see cref="MembershipNode.OnPower"/>.</summary>
-    void Power(PowerOrder order)
+    void RunFencingAction(PowerOrder order)
     {
     }
 
@@ -102,43 +102,43 @@ public interface INodeObserver
     }
 
     /// <summary>Delivers a lock event for a local session.</summary>
-    void LockNews(in LockNews news)
+    void OnLockEvent(in LockEvent lockEvent)
     {
     }
 
     /// <summary>Delivers a payload that the host of a member, possibly this one, passed to <see cref="MembershipNode.Report"/>.</summary>
-    void Reported(NodeId from, ReadOnlySpan<byte> report)
+    void ReportReceived(NodeId from, ReadOnlySpan<byte> report)
     {
     }
 
     /// <summary>Reports a diagnostic event for the log.</summary>
-    void Fact(NodeFact fact)
+    void LogEvent(NodeLogEvent nodeEvent)
     {
     }
 }
 
 /// <summary>A diagnostic event of a node, for logs and traces.</summary>
-public abstract record NodeFact
+public abstract record NodeLogEvent
 {
-    private NodeFact()
+    private NodeLogEvent()
     {
     }
 
     /// <summary>A diagnostic event of the ring protocol.</summary>
-    public sealed record Ring(TotemFact Fact) : NodeFact;
+    public sealed record Ring(TotemLogEvent Event) : NodeLogEvent;
 
     /// <summary>A peer's reachability or incarnation changed.</summary>
-    public sealed record Peer(NodeId Node, BootId Boot, PeerState State, PeerReason Reason) : NodeFact;
+    public sealed record Peer(NodeId Node, IncarnationId Incarnation, PeerState State, PeerReason Reason) : NodeLogEvent;
 
     /// <summary>The state of one link to one peer changed.</summary>
-    public sealed record Link(NodeId Node, LinkId LinkId, LinkState State) : NodeFact;
+    public sealed record Link(NodeId Node, LinkId LinkId, LinkState State) : NodeLogEvent;
 
     /// <summary>A member's replicated tables diverged from the other members' at the same log position. All members adopt one of the states.</summary>
-    public sealed record TablesDiffered(NodeId Node, Place Place) : NodeFact;
+    public sealed record TablesDiverged(NodeId Node, LogPosition Position) : NodeLogEvent;
 
     /// <summary>The locks held by the clients of a lost daemon were released.</summary>
-    public sealed record LocksFreed(FreedLocks Locks, Place Place) : NodeFact;
+    public sealed record LocksFreed(FreedLocks Locks, LogPosition Position) : NodeLogEvent;
 
     /// <summary>A peer has an incompatible wire version or configuration.</summary>
-    public sealed record Incompatible(NodeId Node, string Mine, string Theirs) : NodeFact;
+    public sealed record Incompatible(NodeId Node, string Local, string Remote) : NodeLogEvent;
 }

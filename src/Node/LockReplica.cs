@@ -13,14 +13,14 @@ internal sealed class LockReplica : Replica, ILockEffects
     private const int OperationHeaderBytesMax = 64;
 
     /// <summary>The ratio of the message limit to the maximum snapshot chunk size. A chunk can overshoot its size by one entry, so it must stay well below the limit.</summary>
-    private const int PiecesPerMessage = 4;
+    private const int ChunksPerMessage = 4;
 
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
-    public LockReplica(ReplicationOptions options, ulong boot, IReplicatedTable resources, int messageBytesMax)
+    public LockReplica(ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax)
     {
-        options = options with { PieceBytes = Math.Min(options.PieceBytes, messageBytesMax / PiecesPerMessage) };
-        Locks = new LockNode(options.Self, boot, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
-        Replication = new ReplicationNode(options with { FirstKind = FirstKind, ServesOtherMachines = true }, boot, [Locks], null);
+        options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
+        Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
+        Replication = new ReplicationNode(options with { FirstKind = FirstKind, ServesRemoteClients = true }, incarnation, [Locks], null);
     }
 
     public LockNode Locks { get; }
@@ -29,15 +29,15 @@ internal sealed class LockReplica : Replica, ILockEffects
 
     public override byte FirstKind => ReplicationOptions.LockKinds;
 
-    public override Brought Brings => Brought.Locks;
+    public override DeliveryKinds DeliveryKind => DeliveryKinds.Locks;
 
     public override Instant NextDeadline => Replication.NextDeadline < Locks.NextDeadline ? Replication.NextDeadline : Locks.NextDeadline;
 
     /// <summary>Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can renew the lease.</summary>
-    public override void Begin(Instant now)
+    public override void BeginInput(Instant now)
     {
-        Locks.IsLeaseOver = now >= Replication.HoldsUntil;
-        if (Locks.IsLeaseOver && Locks.HoldsSomething) Locks.OnLeaseOver(this);
+        Locks.IsLeaseExpired = now >= Replication.LeaseExpiresAt;
+        if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
     }
 
     public override void OnTick(Instant now)
@@ -46,22 +46,22 @@ internal sealed class LockReplica : Replica, ILockEffects
         Locks.OnTick(now, this);
     }
 
-    public override void Settle(Instant now)
+    public override void EndInput(Instant now)
     {
-        if (Locks.HasNews) Locks.Settle(Replication.LastDone, now + Replication.ClearsAfter, mayHold: now < Replication.HoldsUntil, this);
-        base.Settle(now);
+        if (Locks.HasPendingWork) Locks.ProcessPendingWork(Replication.LastDone, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
+        base.EndInput(now);
     }
 
     public override void Persist(TableRecord record) => throw new UnreachableException("locks are never persisted");
 
-    public override void OperationDone(ulong number, Place place)
+    public override void OperationDone(ulong number, LogPosition position)
     {
         // Sessions are notified through lock events instead.
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits) => Replication.Submit(0, operation, this, whoWaits);
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits) => Replication.Submit(0, operation, this, whoWaits);
 
-    void ILockEffects.LockNews(in LockNews news) => Wiring.Observer.LockNews(news);
+    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Wiring.Observer.OnLockEvent(lockEvent);
 
-    void ILockEffects.LocksFreed(FreedLocks freed) => Wiring.Observer.Fact(new NodeFact.LocksFreed(freed, Replication.Place));
+    void ILockEffects.LocksFreed(FreedLocks freed) => Wiring.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
 }

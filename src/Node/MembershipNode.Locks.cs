@@ -4,110 +4,110 @@ using Membership.Replication;
 
 namespace Membership.Node;
 
-/// <content>Lock requests from the host's sessions. The results arrive through <see cref="INodeObserver.LockNews"/>.</content>
+/// <content>Lock requests from the host's sessions. The results arrive through <see cref="INodeObserver.OnLockEvent"/>.</content>
 public sealed partial class MembershipNode
 {
     /// <summary>The lock manager. Callers must only read from it.</summary>
     public LockNode Locks => _locks.Locks;
 
     /// <summary>The log position of the lock table. All members have the same table at the same position.</summary>
-    public Place LocksPlace => _locks.Replication.Place;
+    public LogPosition LocksPosition => _locks.Replication.Position;
 
     /// <summary>The local time until which this node's clients may use their locks.</summary>
-    public Instant LocksHeldUntil => _locks.Replication.HoldsUntil;
+    public Instant LocksHeldUntil => _locks.Replication.LeaseExpiresAt;
 
     /// <summary>The members whose missing state report blocks all lock operations. They have not reported yet, or run a release without locks.</summary>
-    public IReadOnlyList<NodeId> LocksAwait => _locks.Replication.Awaited;
+    public IReadOnlyList<NodeId> NodesBlockingLocks => _locks.Replication.AwaitedMembers;
 
     /// <summary>Opens a lock session for a client and returns its number. The client must keep renewing the session with <see cref="ExtendLocks"/>.</summary>
     public uint OpenLocks(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
-        var session = _locks.Locks.Open(now, _locks.Replication.HoldsUntil, Lease);
-        End();
+        BeginInput(now, effects);
+        var session = _locks.Locks.Open(now, _locks.Replication.LeaseExpiresAt, Lease);
+        EndInput();
         return session;
     }
 
     /// <summary>Renews a session's lease and returns the time until which it may use its locks. Returns null if the session has ended and lost its locks.</summary>
     public Instant? ExtendLocks(Instant now, uint session, INodeEffects effects)
     {
-        Begin(now, effects);
-        var until = _locks.Locks.Extend(session, now, _locks.Replication.HoldsUntil, Lease);
-        End();
+        BeginInput(now, effects);
+        var until = _locks.Locks.Extend(session, now, _locks.Replication.LeaseExpiresAt, Lease);
+        EndInput();
         return until;
     }
 
     /// <summary>Migrates a session and all its locks from another node to a new, unused local session. The client must have stopped using the other node. Returns false if too many operations are in flight.</summary>
     public bool ResumeLocks(Instant now, uint session, SessionId former, INodeEffects effects)
     {
-        Begin(now, effects);
-        var isTaken = _locks.Locks.Resume(session, former, _locks);
-        End();
-        return isTaken;
+        BeginInput(now, effects);
+        var isAccepted = _locks.Locks.Resume(session, former, _locks);
+        EndInput();
+        return isAccepted;
     }
 
     /// <summary>True while this node is receiving a snapshot of the lock table from another member.</summary>
-    public bool LocksAreBehind => _locks.Replication.IsBehind;
+    public bool IsReceivingLockSnapshot => _locks.Replication.IsReceivingSnapshot;
 
     /// <summary>Cancels the pending requests that a migrated session inherited from its former node, and returns their ids.</summary>
     public IReadOnlyList<ulong> ForgetAskedElsewhere(Instant now, uint session, INodeEffects effects)
     {
-        Begin(now, effects);
-        var asked = _locks.Locks.ForgetAskedElsewhere(session, _locks);
-        End();
-        return asked;
+        BeginInput(now, effects);
+        var requested = _locks.Locks.CancelInheritedRequests(session, _locks);
+        EndInput();
+        return requested;
     }
 
     /// <summary>Requests locks for a session. All requests are applied at one position in the total order.</summary>
-    public LockAnswer AcquireLocks(Instant now, uint session, IReadOnlyList<LockOperation.Acquire> asked, INodeEffects effects)
+    public LockSubmitResult AcquireLocks(Instant now, uint session, IReadOnlyList<LockOperation.Acquire> requested, INodeEffects effects)
     {
-        Begin(now, effects);
-        var answer = _locks.Locks.Acquire(session, asked, _locks);
-        End();
-        return answer;
+        BeginInput(now, effects);
+        var result = _locks.Locks.Acquire(session, requested, _locks);
+        EndInput();
+        return result;
     }
 
     /// <summary>Requests the conversion of a held lock to another mode.</summary>
-    public LockAnswer ConvertLock(Instant now, uint session, LockOperation.Convert asked, INodeEffects effects)
+    public LockSubmitResult ConvertLock(Instant now, uint session, LockOperation.Convert requested, INodeEffects effects)
     {
-        Begin(now, effects);
-        var answer = _locks.Locks.Convert(session, asked, _locks);
-        End();
-        return answer;
+        BeginInput(now, effects);
+        var result = _locks.Locks.Convert(session, requested, _locks);
+        EndInput();
+        return result;
     }
 
     /// <summary>Marks a session's cached lock as in use.</summary>
     public void UseLock(Instant now, uint session, ulong request, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _locks.Locks.Use(session, request, _locks);
-        End();
+        EndInput();
     }
 
     /// <summary>Stores a lock's value for later holders. The session must hold the lock in a mode that allows writing. Returns false if too many operations are in flight.</summary>
     public bool WriteLock(Instant now, uint session, ulong request, byte[] value, INodeEffects effects)
     {
-        Begin(now, effects);
-        var isTaken = _locks.Locks.Write(session, request, value, _locks);
-        End();
-        return isTaken;
+        BeginInput(now, effects);
+        var isAccepted = _locks.Locks.Write(session, request, value, _locks);
+        EndInput();
+        return isAccepted;
     }
 
     /// <summary>Revokes a session on any node at an operator's request. Its client loses all locks when its lease expires. Returns false if too many operations are in flight.</summary>
     public bool RevokeLocks(Instant now, SessionId session, INodeEffects effects)
     {
-        Begin(now, effects);
-        var isTaken = _locks.Locks.Revoke(session, _locks);
-        End();
-        return isTaken;
+        BeginInput(now, effects);
+        var isAccepted = _locks.Locks.Revoke(session, _locks);
+        EndInput();
+        return isAccepted;
     }
 
     /// <summary>Releases a held lock or cancels a pending request.</summary>
     public void ReleaseLock(Instant now, uint session, ulong request, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _locks.Locks.Release(session, request, _locks);
-        End();
+        EndInput();
     }
 
     /// <summary>Closes a lock session whose client no longer uses any of its locks.</summary>
@@ -117,10 +117,10 @@ public sealed partial class MembershipNode
     /// <param name="isLost">True if the client did not close the session itself, so it may have been interrupted before a write.</param>
     public void CloseLocks(Instant now, uint session, INodeEffects effects, bool isLost = false)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _locks.Locks.Close(session, isLost, _locks);
-        End();
+        EndInput();
     }
 
-    private TimeSpan Lease => ReplicationOptions.LeaseOf(_quorum.ShortestLeases.LinkDown);
+    private TimeSpan Lease => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
 }

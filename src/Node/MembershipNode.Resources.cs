@@ -19,9 +19,9 @@ public sealed partial class MembershipNode
     /// <summary>Submits an operator command for resources and returns its number, or 0 if too many are in flight. <see cref="INodeObserver.OperationDone"/> reports the number once the command is committed.</summary>
     public ulong Operate(Instant now, Operation operation, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         var number = _resources.Submit(operation);
-        End();
+        EndInput();
         return number;
     }
 
@@ -31,44 +31,44 @@ public sealed partial class MembershipNode
     /// <summary>Reports the resources that the local keeper holds. Null means that the keeper has been unresponsive for too long to be given resources.</summary>
     public void OnKeeper(Instant now, IReadOnlyList<HeldResource>? held, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         if (held is null) _resources.Failover.OnKeeperGone(_resources);
         else _resources.Failover.OnKeeper(held, _resources);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports that the connection to the keeper closed and commands in flight were lost. No further commands are issued until <see cref="OnKeeper"/> is called.</summary>
     public void OnKeeperLost() => _resources.Failover.OnKeeperLost();
 
     /// <summary>The resources for which the local keeper should check whether an unmanaged instance is running.</summary>
-    public IReadOnlyList<ResourceSpec> SoughtResources => _resources.Failover.Sought;
+    public IReadOnlyList<ResourceSpec> ResourcesToScanFor => _resources.Failover.Sought;
 
     /// <summary>Reports the complete set of resources that are running on this node outside the keeper's control.</summary>
     public void OnSeen(Instant now, IReadOnlyList<string> names, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnSeen(names);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports the complete set of resource probes that currently fail on this node.</summary>
     public void OnProbes(Instant now, IReadOnlyList<string> failed, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnProbes(failed, _resources);
-        End();
+        EndInput();
     }
 
-    /// <summary>Moves this node's resources to other nodes before a shutdown. Call <see cref="Leave"/> once <see cref="HasGivenBack"/> is true.</summary>
+    /// <summary>Moves this node's resources to other nodes before a shutdown. Call <see cref="Leave"/> once <see cref="HasReleasedResources"/> is true.</summary>
     public void ReleaseResources(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.BeginToLeave(_resources);
-        End();
+        EndInput();
     }
 
     /// <summary>True if the only resources left on this node are those that an operator has put on hold.</summary>
-    public bool HasGivenBack => _resources.Failover.HasGivenBack;
+    public bool HasReleasedResources => _resources.Failover.HasGivenBack;
 
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
     public bool HoldsExclusive => _resources.Failover.HoldsExclusive;
@@ -77,10 +77,10 @@ public sealed partial class MembershipNode
     /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
     {
-        Begin(now, effects);
-        var isSaid = _resources.Failover.GoAway(time, _resources);
-        End();
-        return isSaid;
+        BeginInput(now, effects);
+        var isAnnounced = _resources.Failover.GoAway(time, _resources);
+        EndInput();
+        return isAnnounced;
     }
 
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
@@ -89,9 +89,9 @@ public sealed partial class MembershipNode
     /// <summary>Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.</summary>
     public void OnKeeperLeaves(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnKeeperLeaves(_resources);
-        End();
+        EndInput();
     }
 
     /// <summary>True if no resource is left on this node.</summary>
@@ -100,80 +100,80 @@ public sealed partial class MembershipNode
     /// <summary>Reports that the keeper has started a resource.</summary>
     public void OnResourceStarted(Instant now, string name, ulong startNumber, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnStarted(name, startNumber, _resources);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports that a resource held by the keeper is not running normally.</summary>
     public void OnResourceTroubled(Instant now, Operation.Troubled troubled, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnTroubled(troubled);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports that a missing prerequisite of a resource, such as a network link or a disk, is available again on this node.</summary>
     public void OnResourcePossible(Instant now, string name, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnPossible(name);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports that a resource has stopped completely on this node.</summary>
     public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnEnded(ended, _resources);
-        End();
+        EndInput();
     }
 
     /// <summary>Supplies the fencing configuration from this node's configuration file.</summary>
     public void OnPowerPlan(Instant now, PowerPlan plan, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnPowerPlan(plan);
-        End();
+        EndInput();
     }
 
-    /// <summary>Reports the result of <see cref="INodeObserver.Power"/>. It comes from the keeper, or from the host if the keeper does not respond.</summary>
+    /// <summary>Reports the result of <see cref="INodeObserver.RunFencingAction"/>. It comes from the keeper, or from the host if the keeper does not respond.</summary>
     public void OnPower(Instant now, ulong number, PowerAnswer answer, string reason, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnPower(now, number, answer, reason, _resources);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports the response of a node's fence devices to a request that an operator made.</summary>
     public void OnPowerSaid(Instant now, NodeId node, PowerAnswer answer, string reason, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnPowerSaid(now, node, answer, reason);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports the local watchdog's timeout, or zero if there is no usable watchdog. Call this before <see cref="OnKeeper"/> and before disarming the watchdog.</summary>
     public void OnWatchdog(Instant now, TimeSpan time, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnWatchdog(time);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports whether any local client has waited a long time for a lock that only an absent node, able to be quorate alone, could hold.</summary>
     public void OnLocksWait(Instant now, bool areWaiting, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Failover.OnLocksWait(areWaiting);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports that a record from <see cref="INodeEffects.PersistTables"/> is durable.</summary>
     public void OnTablesPersisted(Instant now, TableRecord record, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _resources.Replication.OnPersisted(record, _resources);
-        End();
+        EndInput();
     }
 }

@@ -14,12 +14,12 @@ namespace Membership.Node;
 /// <param name="Quorum">The quorum settings, already validated.</param>
 /// <param name="QuorumRecord">The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistQuorum"/>, or null on the first start.</param>
 /// <param name="Groups">The process group limits.</param>
-/// <param name="Boot">The random 128-bit id of this incarnation.</param>
+/// <param name="Incarnation">The random 128-bit id of this incarnation.</param>
 /// <param name="RingSequence">The highest ring sequence number that an earlier incarnation may have used: the latest valid reservation.</param>
 /// <param name="ReservedUpTo">The highest ring sequence number already durably reserved for this incarnation.</param>
 /// <param name="Seed">The seed of the node's only random number generator.</param>
-public sealed record NodeStart(
-    LinkOptions Links, TotemOptions Totem, QuorumOptions Quorum, QuorumRecord? QuorumRecord, CpgOptions Groups, BootId Boot, ulong RingSequence, ulong ReservedUpTo, int Seed)
+public sealed record NodeStartOptions(
+    LinkOptions Links, TotemOptions Totem, QuorumOptions Quorum, QuorumRecord? QuorumRecord, CpgOptions Groups, IncarnationId Incarnation, ulong RingSequence, ulong ReservedUpTo, int Seed)
 {
     /// <summary>The cluster-wide part of this node's configuration file. Quorum stores it with the voter set.</summary>
     public string ConfigurationText { get; init; } = "";
@@ -28,7 +28,7 @@ public sealed record NodeStart(
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
     /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
-    public int PieceBytes { get; init; } = 60_000;
+    public int SnapshotChunkBytes { get; init; } = 60_000;
 
     /// <summary>The maximum number of lock operations from local clients that may be waiting to be ordered.</summary>
     public int LockOperationsMax { get; init; } = 65536;
@@ -56,23 +56,23 @@ public sealed partial class MembershipNode : IDisposable
     private TimeSpan _longStall;
     private Instant _lastInput;
     private string _lastCall = "";
-    private Instant _expected = Instant.Never;
+    private Instant _expectedWakeup = Instant.Never;
     private bool _isDiscarding;
 
-    public MembershipNode(NodeStart start, ICipherSuite ciphers)
+    public MembershipNode(NodeStartOptions start, ICipherSuite ciphers)
     {
-        _links = new LinkLayer(start.Links, start.Boot, ciphers, new Random(start.Seed));
-        _totem = new TotemNode(start.Totem, start.Boot.Short, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
-        _quorum = new QuorumNode(TimedAs(start.Quorum, start.Totem), start.Boot.Short, start.QuorumRecord, start.ConfigurationText);
+        _links = new LinkLayer(start.Links, start.Incarnation, ciphers, new Random(start.Seed));
+        _totem = new TotemNode(start.Totem, start.Incarnation.Short, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
+        _quorum = new QuorumNode(WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.Short, start.QuorumRecord, start.ConfigurationText);
 
         // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
-        var tables = new ReplicationOptions { Self = start.Totem.Self, KnowsRules = start.Quorum.KnowsRules };
-        _resources = new ResourceReplica(tables, start.Boot.Short, start.Resources, start.Tables, start.Decisions);
-        _locks = new LockReplica(tables with { PieceBytes = start.PieceBytes, OperationsMax = start.LockOperationsMax }, start.Boot.Short, _resources.Failover, start.Totem.MessageBytesMax);
+        var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
+        _resources = new ResourceReplica(tables, start.Incarnation.Short, start.Resources, start.Tables, start.Decisions);
+        _locks = new LockReplica(tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, OperationsMax = start.LockOperationsMax }, start.Incarnation.Short, _resources.Failover, start.Totem.MessageBytesMax);
         _replicas = [_resources, _locks];
         _wiring = new Wiring(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.Decisions);
-        SetStalls(start.Totem.LinkDown);
+        SetStallThresholds(start.Totem.LinkDown);
     }
 
     /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
@@ -80,8 +80,8 @@ public sealed partial class MembershipNode : IDisposable
     {
         get
         {
-            var earliest = Earlier(Earlier(_links.NextDeadline, _totem.NextDeadline), _quorum.NextDeadline);
-            foreach (var replica in _replicas) earliest = Earlier(earliest, replica.NextDeadline);
+            var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), _quorum.NextDeadline);
+            foreach (var replica in _replicas) earliest = Min(earliest, replica.NextDeadline);
             return earliest;
         }
     }
@@ -96,13 +96,13 @@ public sealed partial class MembershipNode : IDisposable
     public QuorumState Quorum => _quorum.State;
 
     /// <summary>The inputs from which the current quorum state was computed.</summary>
-    public QuorumQuestion QuorumQuestion => _quorum.Question;
+    public QuorumInput QuorumInput => _quorum.Input;
 
     /// <summary>The active cluster configuration and the state of the members' configuration files.</summary>
     public ClusterConfigurationState Configuration => _quorum.Configuration;
 
     /// <summary>The nodes that the host must pass to <see cref="Reconfigure"/>, in ascending order: the configured nodes and the current ring members.</summary>
-    public IReadOnlyList<NodeId> NodesWanted => [.. Configuration.Nodes.Union(_totem.NodesNeeded).Order()];
+    public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.Nodes.Union(_totem.RequiredNodes).Order()];
 
     /// <summary>The process groups. Callers must only read from them.</summary>
     public CpgNode Groups => _groups;
@@ -121,16 +121,16 @@ public sealed partial class MembershipNode : IDisposable
 
     /// <summary>The status of the peers, with positions as in <see cref="Reachable"/>.</summary>
     public IReadOnlyList<PeerStatus> DescribePeers(Instant now) =>
-        [.. _links.Describe(now).Select(peer => peer with { Hears = _wiring.ForHost(peer.Hears) })];
+        [.. _links.GetStatus(now).Select(peer => peer with { Hears = _wiring.ForHost(peer.Hears) })];
 
     /// <summary>The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.</summary>
-    public long QuorumMalformed => _quorum.Malformed;
+    public long QuorumMalformed => _quorum.MalformedCount;
 
     /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
     public ulong HighestSequence => _totem.HighestSequence;
 
     /// <summary>The most recent input that this node processed.</summary>
-    public NodeInput LastInput => new(_lastInput, _lastCall, _wiring.Brought);
+    public NodeInput LastInput => new(_lastInput, _lastCall, _wiring.Delivered);
 
     /// <summary>Counters of the ring, for status and metrics.</summary>
     public TotemCounters Counters => _totem.Counters;
@@ -139,82 +139,82 @@ public sealed partial class MembershipNode : IDisposable
     public void Start(Instant now, INodeEffects effects)
     {
         _lastInput = now;
-        _wiring.Begin(now, effects);
+        _wiring.BeginInput(now, effects);
         _links.Start(now, _wiring);
-        _wiring.DrainEvidence();
+        _wiring.DrainPeerUpdates();
         foreach (var replica in _replicas) replica.Start(now, _wiring);
         _totem.Start(now, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Handles a received datagram. <paramref name="source"/> is the node configured with the datagram's source address on that link, or null if there is none.</summary>
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         if (_isDiscarding) return;
         _links.OnDatagram(now, link, source, datagram, _wiring);
-        _wiring.DrainEvidence();
+        _wiring.DrainPeerUpdates();
     }
 
     /// <summary>Ends a receive batch: flushes queued sends and completes deliveries. Call this once after each batch of datagrams.</summary>
     public void OnBatchEnd(Instant now, INodeEffects effects)
     {
         _isDiscarding = false;
-        _wiring.Begin(now, effects);
-        End();
+        _wiring.BeginInput(now, effects);
+        EndInput();
     }
 
     /// <summary>Runs the timers that are due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _isDiscarding = false;
         _links.OnTick(now, _wiring);
-        _wiring.DrainEvidence();
+        _wiring.DrainPeerUpdates();
         _totem.OnTick(now, _wiring);
         _quorum.OnTick(now, _wiring);
         foreach (var replica in _replicas) replica.OnTick(now);
-        End();
+        EndInput();
     }
 
-    /// <summary>Submits a raw ring message. An accepted message is either delivered on this node too, or reported through <see cref="INodeObserver.Failed"/>.</summary>
+    /// <summary>Submits a raw ring message. An accepted message is either delivered on this node too, or reported through <see cref="INodeObserver.MessageFailed"/>.</summary>
     public SubmitResult Submit(Instant now, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
-        _wiring.Begin(now, effects);
+        _wiring.BeginInput(now, effects);
         return _wiring.Submit([], payload, level, ServiceId.Raw);
     }
 
-    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupDropped"/> or <see cref="INodeObserver.Failed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
+    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupDropped"/> or <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
     public SendResult SendToGroup(Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
-        _wiring.Begin(now, effects);
+        _wiring.BeginInput(now, effects);
         return _groups.Send(slot, payload, level, _wiring);
     }
 
     /// <summary>Joins a local session to a group; see <see cref="CpgNode.Join"/>. If this node holds the token, the change is reported before the method returns.</summary>
     public JoinResult JoinGroup(Instant now, uint session, uint pid, string group, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         var result = _groups.Join(session, pid, group, _wiring);
-        End();
+        EndInput();
         return result;
     }
 
     /// <summary>Removes a local membership from its group; see <see cref="CpgNode.Leave"/>.</summary>
     public GroupStatus LeaveGroup(Instant now, uint slot, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         var status = _groups.Leave(slot, _wiring);
-        End();
+        EndInput();
         return status;
     }
 
     /// <summary>Removes a closed local session from all its groups; see <see cref="CpgNode.EndSession"/>.</summary>
     public void EndSession(Instant now, uint session, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _groups.EndSession(session, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Reports a group's messages even if the group has no local member; see <see cref="CpgNode.Watch"/>.</summary>
@@ -226,9 +226,9 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>Requests an operator's change of votes or expected votes. <see cref="INodeObserver.QuorumChangeDone"/> reports the outcome, possibly before this method returns.</summary>
     public void ChangeQuorum(Instant now, QuorumChange change, ulong tag, INodeEffects effects)
     {
-        Begin(now, effects);
-        _quorum.Change(now, change, tag, _wiring);
-        End();
+        BeginInput(now, effects);
+        _quorum.RequestChange(now, change, tag, _wiring);
+        EndInput();
     }
 
     /// <summary>Supplies this node's reloaded configuration file. It becomes active once all members have the same configuration; see <see cref="INodeObserver.ConfigurationChanged"/>.</summary>
@@ -237,82 +237,82 @@ public sealed partial class MembershipNode : IDisposable
     /// <param name="problem">The first error in the file, or an empty string if there is none.</param>
     /// <param name="resources">The resources from the file, or null if the file has errors.</param>
     /// <param name="effects">The receiver of the resulting effects.</param>
-    public void OnFileRead(Instant now, Electorate? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects)
+    public void OnFileRead(Instant now, VoterSet? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _quorum.OnFileRead(now, file, problem, _wiring);
         if (resources is not null) _resources.OnFileRead(resources);
-        End();
+        EndInput();
     }
 
-    /// <summary>Asks every member of the view, including this node, to reload its configuration file. Each gets a call to <see cref="INodeObserver.ReadFile"/>.</summary>
+    /// <summary>Asks every member of the view, including this node, to reload its configuration file. Each gets a call to <see cref="INodeObserver.ReloadRequested"/>.</summary>
     public void AskToRead(Instant now, ulong request, INodeEffects effects)
     {
-        Begin(now, effects);
-        _quorum.AskToRead(request, _wiring);
-        End();
+        BeginInput(now, effects);
+        _quorum.RequestReload(request, _wiring);
+        EndInput();
     }
 
-    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.Reported"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
+    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.ReportReceived"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
     /// <returns>False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for a client message.</returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
-        if (_totem.State != TotemState.Operational || _quorum.State is not { RulesNumber: > 0, IsSynchronizing: false, Outdated.Count: 0 }) return false;
-        Begin(now, effects);
+        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: > 0, IsSynchronizing: false, Outdated.Count: 0 }) return false;
+        BeginInput(now, effects);
         _wiring.SubmitReport(payload);
-        End();
+        EndInput();
         return true;
     }
 
     /// <summary>Reports that a record from <see cref="INodeEffects.PersistQuorum"/> is durable.</summary>
     public void OnQuorumPersisted(Instant now, QuorumRecord record, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _quorum.OnPersisted(now, record, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Handles a response from the witness. Null means that the session with the witness, or its lease, has ended.</summary>
-    public void OnWitness(Instant now, WitnessAnswer? answer, INodeEffects effects)
+    public void OnWitness(Instant now, WitnessResponse? response, INodeEffects effects)
     {
-        Begin(now, effects);
-        _quorum.OnWitness(now, answer, _wiring);
-        End();
+        BeginInput(now, effects);
+        _quorum.OnWitness(now, response, _wiring);
+        EndInput();
     }
 
     /// <summary>Reports the latest voting configuration number that the witness has persisted. The number is reported again in each view.</summary>
     public void OnWitnessTerms(Instant now, ulong number, INodeEffects effects)
     {
-        Begin(now, effects);
-        _quorum.OnWitnessTerms(number, _wiring);
-        End();
+        BeginInput(now, effects);
+        _quorum.OnWitnessVotingNumber(number, _wiring);
+        EndInput();
     }
 
     /// <summary>Ends a batch of submitted messages. If this node holds the token, it may send them immediately.</summary>
     public void OnSubmitted(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _totem.OnSubmitted(now, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Handles an unauthenticated sign that a peer has crashed: ICMP port unreachable or a closed tripwire connection.</summary>
     public void OnHint(Instant now, NodeId peer, LinkHint hint, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _links.OnHint(now, peer, hint, _wiring);
-        _wiring.DrainEvidence();
-        End();
+        _wiring.DrainPeerUpdates();
+        EndInput();
     }
 
     /// <summary>Replaces the cluster keys and keeps the link sessions. Exactly one of <paramref name="keys"/> must be active.</summary>
     /// <exception cref="ArgumentException">The keys do not form a valid key ring. Nothing has changed.</exception>
     public void ReplaceKeys(Instant now, IReadOnlyList<ClusterKey> keys, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _links.ReplaceKeys(keys, _wiring);
-        _wiring.DrainEvidence();
-        End();
+        _wiring.DrainPeerUpdates();
+        EndInput();
     }
 
     /// <summary>Applies a new node list and new timeouts. The list must include every member of the current view and of any ring that is forming.</summary>
@@ -323,67 +323,67 @@ public sealed partial class MembershipNode : IDisposable
     public void Reconfigure(Instant now, LinkOptions links, TotemOptions totem, INodeEffects effects)
     {
         _wiring.Reconfigure(links, totem);
-        Begin(now, effects);
-        SetStalls(totem.LinkDown);
-        End();
+        BeginInput(now, effects);
+        SetStallThresholds(totem.LinkDown);
+        EndInput();
     }
 
     /// <summary>Reports that the reservation requested by <see cref="INodeEffects.Reserve"/> is durable.</summary>
     public void OnReserved(Instant now, ulong upTo, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _totem.OnReserved(now, upTo, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls <see cref="INodeEffects.Left"/>.</summary>
     public void Leave(Instant now, INodeEffects effects)
     {
-        Begin(now, effects);
+        BeginInput(now, effects);
         _totem.Leave(now, _wiring);
-        End();
+        EndInput();
     }
 
     /// <summary>Zeroes the keys; no other call may follow.</summary>
     public void Dispose() => _links.Dispose();
 
-    private void SetStalls(TimeSpan linkDown)
+    private void SetStallThresholds(TimeSpan linkDown)
     {
         _longStall = linkDown;
         _shortStall = linkDown / 4;
     }
 
-    private static Instant Earlier(Instant left, Instant right) => left < right ? left : right;
+    private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 
     /// <summary>Derives the quorum lease timing from the ring's timeouts, unless the host has set it. A host sets it when its file may differ from the active configuration.</summary>
-    private static QuorumOptions TimedAs(QuorumOptions quorum, TotemOptions totem) =>
+    private static QuorumOptions WithRingTimeouts(QuorumOptions quorum, TotemOptions totem) =>
         quorum.LinkDown > TimeSpan.Zero ? quorum : quorum with { Lease = totem.Token + totem.Consensus, LinkDown = totem.LinkDown };
 
-    private void End()
+    private void EndInput()
     {
-        _wiring.DrainEvidence();
-        foreach (var replica in _replicas) replica.Settle(_lastInput);
+        _wiring.DrainPeerUpdates();
+        foreach (var replica in _replicas) replica.EndInput(_lastInput);
         _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.GoneForGood, _wiring);
         _wiring.DrainControl();
         _links.Flush(_wiring);
-        _expected = NextDeadline;
+        _expectedWakeup = NextDeadline;
     }
 
     /// <summary>Starts processing an input and detects a local stall from a missed deadline. A short stall resets link failure detection. A long stall also discards received datagrams and makes the node rejoin the ring.</summary>
-    private void Begin(Instant now, INodeEffects effects, [CallerMemberName] string call = "")
+    private void BeginInput(Instant now, INodeEffects effects, [CallerMemberName] string call = "")
     {
-        _wiring.Begin(now, effects);
-        _quorum.EndGrant(now, _wiring);
-        _wiring.Brought = Brought.Nothing;
+        _wiring.BeginInput(now, effects);
+        _quorum.ExpireGrant(now, _wiring);
+        _wiring.Delivered = DeliveryKinds.Nothing;
         _lastCall = call;
-        var awake = _expected < _lastInput ? _lastInput : _expected;
+        var dueAt = _expectedWakeup < _lastInput ? _lastInput : _expectedWakeup;
         _lastInput = now;
-        foreach (var replica in _replicas) replica.Begin(now);
-        if (_expected == Instant.Never || now <= awake) return;
-        var slept = now - awake;
-        if (slept < _shortStall) return;
-        _expected = Instant.Never;
-        var isLong = slept >= _longStall;
+        foreach (var replica in _replicas) replica.BeginInput(now);
+        if (_expectedWakeup == Instant.Never || now <= dueAt) return;
+        var stall = now - dueAt;
+        if (stall < _shortStall) return;
+        _expectedWakeup = Instant.Never;
+        var isLong = stall >= _longStall;
         _links.OnStall(now);
         if (isLong)
         {
@@ -391,7 +391,7 @@ public sealed partial class MembershipNode : IDisposable
             effects.DiscardReceived();
         }
 
-        _totem.OnStall(now, slept, isLong, _wiring);
-        End();
+        _totem.OnStall(now, stall, isLong, _wiring);
+        EndInput();
     }
 }

@@ -4,7 +4,7 @@ namespace Membership.Node;
 
 /// <summary>The kinds of ordered deliveries that occurred while one input was processed. The ring's own protocol packets do not count.</summary>
 [Flags]
-public enum Brought
+public enum DeliveryKinds
 {
     /// <summary>Nothing was delivered.</summary>
     Nothing = 0,
@@ -28,5 +28,5 @@ public enum Brought
 /// <summary>Describes one input of a node, for hosts that measure processing time.</summary>
 /// <param name="At">The time that was passed with the input.</param>
 /// <param name="Call">The name of the <see cref="MembershipNode"/> method that was called.</param>
-/// <param name="Brought">The kinds of deliveries that the input caused.</param>
-public readonly record struct NodeInput(Instant At, string Call, Brought Brought);
+/// <param name="Delivered">The kinds of deliveries that the input caused.</param>
+public readonly record struct NodeInput(Instant At, string Call, DeliveryKinds Delivered);

@@ -12,7 +12,7 @@ internal abstract class Replica : IReplicationEffects
     public abstract byte FirstKind { get; }
 
     /// <summary>The category under which this replica's messages are counted in <see cref="NodeInput"/>.</summary>
-    public abstract Brought Brings { get; }
+    public abstract DeliveryKinds DeliveryKind { get; }
 
     /// <summary>The replication protocol instance for this replica's tables.</summary>
     public abstract ReplicationNode Replication { get; }
@@ -30,33 +30,33 @@ internal abstract class Replica : IReplicationEffects
     }
 
     /// <summary>Called at the start of each input, before the input is processed.</summary>
-    public virtual void Begin(Instant now)
+    public virtual void BeginInput(Instant now)
     {
     }
 
     public virtual void OnTick(Instant now) => Replication.OnTick(now, this);
 
-    public void OnView(Instant now, View view, QuorumState verdict, Instant lastToken) => Replication.OnView(now, view, verdict, lastToken, this);
+    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) => Replication.OnView(now, view, quorum, lastToken, this);
 
-    public void OnVerdict(Instant now, QuorumState verdict) => Replication.OnVerdict(now, verdict, this);
+    public void OnQuorumState(Instant now, QuorumState quorum) => Replication.OnQuorumState(now, quorum, this);
 
     public void OnRingConfirmed(RingId ring, Instant until) => Replication.OnRingConfirmed(ring, until, this);
 
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) => Replication.OnMessage(now, delivery, payload, this);
 
     /// <summary>Completes pending work at the end of the input that began at <paramref name="now"/>.</summary>
-    public virtual void Settle(Instant now) => Replication.Settle(this);
+    public virtual void EndInput(Instant now) => Replication.EndInput(this);
 
     public abstract void Persist(TableRecord record);
 
-    public abstract void OperationDone(ulong number, Place place);
+    public abstract void OperationDone(ulong number, LogPosition position);
 
     /// <summary>Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.</summary>
-    public virtual void LeaseRenewed(Instant until) => Wiring.HasLeases();
+    public virtual void LeaseRenewed(Instant until) => Wiring.EnableLeases();
 
-    void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits) => Wiring.SubmitSafe(payload, whoWaits);
+    void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => Wiring.SubmitSafe(payload, latencyHint);
 
     void IReplicationEffects.EraBegan(ulong era) => Wiring.EraBegan(era);
 
-    void IReplicationEffects.StateDiffered(NodeId node, Place place) => Wiring.TablesDiffered(node, place);
+    void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) => Wiring.TablesDiverged(node, position);
 }

@@ -10,15 +10,15 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
     private readonly DecisionLog? _log;
 
     /// <param name="options">The replication settings.</param>
-    /// <param name="boot">The short id of this incarnation.</param>
+    /// <param name="incarnation">The short id of this incarnation.</param>
     /// <param name="resources">The resources defined in this node's configuration file.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
     /// <param name="log">The log that records decisions with their inputs, or null to record nothing.</param>
-    public ResourceReplica(ReplicationOptions options, ulong boot, IReadOnlyList<ResourceSpec> resources, TableRecord? record, DecisionLog? log)
+    public ResourceReplica(ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, TableRecord? record, DecisionLog? log)
     {
         (Failover, _log) = (new FailoverNode(options.Self, resources), log);
         _log?.Read(resources);
-        Replication = new ReplicationNode(options with { FirstKind = FirstKind }, boot, [log is null ? Failover : new RecordedTable(Failover, log)], record);
+        Replication = new ReplicationNode(options with { FirstKind = FirstKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)], record);
     }
 
     public FailoverNode Failover { get; }
@@ -27,11 +27,11 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
 
     public override byte FirstKind => ReplicationOptions.ResourceKinds;
 
-    public override Brought Brings => Brought.Resources;
+    public override DeliveryKinds DeliveryKind => DeliveryKinds.Resources;
 
     public override Instant NextDeadline => Replication.NextDeadline < Failover.NextDeadline ? Replication.NextDeadline : Failover.NextDeadline;
 
-    public override void Begin(Instant now)
+    public override void BeginInput(Instant now)
     {
         if (_log is not null) _log.Now = now;
     }
@@ -49,10 +49,10 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
         Failover.OnTick(now, this);
     }
 
-    public override void Settle(Instant now)
+    public override void EndInput(Instant now)
     {
         Failover.Settle(now, this);
-        base.Settle(now);
+        base.EndInput(now);
         if (Replication.IsStored) Failover.OnStored(this);
     }
 
@@ -73,7 +73,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
 
     public override void Persist(TableRecord record) => Wiring.PersistTables(record);
 
-    public override void OperationDone(ulong number, Place place) => Failover.OnDone(number, place, this);
+    public override void OperationDone(ulong number, LogPosition position) => Failover.OnDone(number, position, this);
 
     public override void LeaseRenewed(Instant until)
     {
@@ -85,7 +85,7 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
 
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => Wiring.Observer.StopResource(name, startNumber, within);
 
-    void IFailoverEffects.Power(PowerOrder order) => Wiring.Observer.Power(order);
+    void IFailoverEffects.Power(PowerOrder order) => Wiring.Observer.RunFencingAction(order);
 
     void IFailoverEffects.KeeperKnown() => Wiring.Observer.KeeperKnown();
 

@@ -13,15 +13,15 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
 {
     /// <summary>Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how long clients can delay quorum, lock and resource messages.</summary>
-    public const int ProgramBytesMax = 1024 * 1024;
+    public const int ClientQueueBytesMax = 1024 * 1024;
 
-    private readonly Queue<(byte Service, DeliveryLevel Level, WhoWaits WhoWaits, byte[] Payload)> _control = new();
-    private readonly Queue<Evidence> _evidence = new();
+    private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _control = new();
+    private readonly Queue<PeerUpdate> _peerUpdates = new();
     private INodeEffects _host = null!; // set by Begin before any other call
     private Instant _now;
-    private bool _suspects;
+    private bool _isSuspicionPending;
     private bool _hasControl;
-    private bool _beginsAnew;
+    private bool _isReformPending;
     private NodeSet? _neighbours;
     private NodeTable _nodes = nodes;
     private NodeTable _hostNodes = nodes; // newer than _nodes while a reconfiguration is pending
@@ -29,15 +29,15 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     private sealed record NextSettings(LinkOptions Links, TotemOptions Totem);
 
-    private readonly record struct Evidence(NodeId Peer, BootId Boot, PeerState State, PeerReason Reason, NodeSet? Row);
+    private readonly record struct PeerUpdate(NodeId Peer, IncarnationId Incarnation, PeerState State, PeerReason Reason, NodeSet? Row);
 
     /// <summary>The number of control messages waiting for space in the ring's send queue. It is bounded by one view's quorum messages, one join list and the sessions' group requests.</summary>
     public int WaitingControl => _control.Count;
 
     /// <summary>The kinds of deliveries since this property was last reset.</summary>
-    public Brought Brought { get; set; }
+    public DeliveryKinds Delivered { get; set; }
 
-    public void Begin(Instant now, INodeEffects host)
+    public void BeginInput(Instant now, INodeEffects host)
     {
         _now = now;
         _host = host;
@@ -50,7 +50,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         _next = new NextSettings(nextLinks, nextTotem);
     }
 
-    private void Adopt(LinkOptions nextLinks, TotemOptions nextTotem)
+    private void ApplySettings(LinkOptions nextLinks, TotemOptions nextTotem)
     {
         _next = null;
         links.Flush(this);
@@ -62,36 +62,36 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     /// <summary>Translates a set of the cores into the positions of the host's latest configuration.</summary>
     public NodeSet ForHost(NodeSet set) => ReferenceEquals(_nodes, _hostNodes) ? set : _hostNodes.Translate(set, _nodes);
 
-    private TotemFact ForHost(TotemFact fact) => ReferenceEquals(_nodes, _hostNodes) ? fact : fact switch
+    private TotemLogEvent ForHost(TotemLogEvent totemEvent) => ReferenceEquals(_nodes, _hostNodes) ? totemEvent : totemEvent switch
     {
-        TotemFact.Consensus consensus => consensus with { Members = ForHost(consensus.Members) },
-        TotemFact.Committing committing => committing with { Members = ForHost(committing.Members), Proposal = ForHost(committing.Proposal) },
-        TotemFact.CommitRefused refused => refused with { Proposed = ForHost(refused.Proposed), Mine = ForHost(refused.Mine) },
-        _ => fact,
+        TotemLogEvent.Consensus consensus => consensus with { Members = ForHost(consensus.Members) },
+        TotemLogEvent.Committing committing => committing with { Members = ForHost(committing.Members), Proposal = ForHost(committing.Proposal) },
+        TotemLogEvent.CommitRefused refused => refused with { Proposed = ForHost(refused.Proposed), LocalProposal = ForHost(refused.LocalProposal) },
+        _ => totemEvent,
     };
 
     /// <summary>Passes queued peer state changes to the ring, and the ring's queued requests to the link layer, until nothing is left.</summary>
-    public void DrainEvidence()
+    public void DrainPeerUpdates()
     {
         while (true)
         {
-            if (_evidence.TryDequeue(out var item)) Feed(item);
+            if (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
             else if (_neighbours is { } neighbours)
             {
                 _neighbours = null;
                 links.SetNeighbours(_now, neighbours, this);
             }
-            else if (_suspects)
+            else if (_isSuspicionPending)
             {
-                _suspects = false;
+                _isSuspicionPending = false;
                 links.OnSuspicion(_now, this);
             }
-            else if (_beginsAnew)
+            else if (_isReformPending)
             {
-                _beginsAnew = false;
-                totem.OnUnheard(_now, this);
+                _isReformPending = false;
+                totem.ForceNewRing(_now, this);
             }
-            else if (_next is { } next && totem.CanGoOnWith(next.Totem.Nodes)) Adopt(next.Links, next.Totem);
+            else if (_next is { } next && totem.CanAdopt(next.Totem.Nodes)) ApplySettings(next.Links, next.Totem);
             else return;
         }
     }
@@ -100,14 +100,14 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service)
     {
         FillQueue();
-        return _control.Count > 0 || totem.QueuedBytes >= Math.Max(ProgramBytesMax, totem.VisitBytes) ? new SubmitResult(SubmitStatus.QueueFull, 0) : totem.Submit(header, payload, level, service);
+        return _control.Count > 0 || totem.QueuedBytes >= Math.Max(ClientQueueBytesMax, totem.VisitBytes) ? new SubmitResult(SubmitStatus.QueueFull, 0) : totem.Submit(header, payload, level, service);
     }
 
     /// <summary>The host's observer for the current input.</summary>
     public INodeObserver Observer => _host.Observer;
 
     /// <summary>Queues a replication message for safe delivery. The message is never rejected.</summary>
-    public void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody) => AddControl(ServiceId.Quorum, payload, DeliveryLevel.Safe, whoWaits);
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => AddControl(ServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
 
     /// <summary>Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their report in each view.</summary>
     public void SubmitReport(ReadOnlySpan<byte> payload)
@@ -117,16 +117,16 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     }
 
     /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
-    public void HasLeases() => totem.HasLeases = true;
+    public void EnableLeases() => totem.HasLeases = true;
 
     /// <summary>Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across restarts.</summary>
     public void EraBegan(ulong era)
     {
-        totem.OnSequence(era, this);
+        totem.RaiseRingSequence(era, this);
         _host.Observer.EraBegan(era);
     }
 
-    public void TablesDiffered(NodeId node, Place place) => _host.Observer.Fact(new NodeFact.TablesDiffered(node, place));
+    public void TablesDiverged(NodeId node, LogPosition position) => _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
 
     public void PersistTables(TableRecord record) => _host.PersistTables(record);
 
@@ -138,7 +138,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
             _hasControl = false;
             FillQueue();
             totem.OnSubmitted(_now, this); // may deliver, and deliveries may submit
-            DrainEvidence();
+            DrainPeerUpdates();
         }
 
         if (_control.Count > 0) FillQueue();
@@ -149,8 +149,8 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         while (_control.TryPeek(out var next))
         {
             var status = (IsEssential(next.Service, next.Payload)
-                ? totem.SubmitEssential(next.Payload, next.Level, next.Service, next.WhoWaits)
-                : totem.Submit(next.Payload, next.Level, next.Service, next.WhoWaits)).Status;
+                ? totem.SubmitEssential(next.Payload, next.Level, next.Service, next.LatencyHint)
+                : totem.Submit(next.Payload, next.Level, next.Service, next.LatencyHint)).Status;
             if (status == SubmitStatus.QueueFull) return;
             _control.Dequeue(); // also dropped if rejected because the node is leaving
         }
@@ -164,14 +164,14 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     private static bool IsEssential(byte service, byte[] payload) =>
         service == ServiceId.Quorum && (payload[0] < ReplicationOptions.ResourceKinds || ReplicationNode.IsReport(payload));
 
-    private void TellReplicas(QuorumState verdict)
+    private void NotifyReplicas(QuorumState state)
     {
-        foreach (var replica in replicas) replica.OnVerdict(_now, verdict);
+        foreach (var replica in replicas) replica.OnQuorumState(_now, state);
     }
 
-    private void AddControl(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody)
+    private void AddControl(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
     {
-        _control.Enqueue((service, level, whoWaits, payload.ToArray()));
+        _control.Enqueue((service, level, latencyHint, payload.ToArray()));
         _hasControl = true;
     }
 
@@ -189,10 +189,10 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         }
     }
 
-    private void Feed(in Evidence item)
+    private void ApplyPeerUpdate(in PeerUpdate item)
     {
-        if (item.Row is { } row) totem.OnRow(_now, item.Peer, item.Boot, row, this);
-        else totem.OnPeer(_now, item.Peer, item.Boot, item.State, item.Reason, this);
+        if (item.Row is { } row) totem.OnRow(_now, item.Peer, item.Incarnation, row, this);
+        else totem.OnPeer(_now, item.Peer, item.Incarnation, item.State, item.Reason, this);
     }
 
     void ILinkEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
@@ -201,25 +201,25 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         if (!known.IsEmpty) _host.Transmit(link, known, datagrams, segmentBytes);
     }
 
-    void ILinkEffects.Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame)
+    void ILinkEffects.Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
     {
-        while (_evidence.TryDequeue(out var item)) Feed(item);
-        totem.OnPacket(_now, from, boot, frame, this);
+        while (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
+        totem.OnPacket(_now, from, incarnation, frame, this);
     }
 
-    void ILinkEffects.PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason)
+    void ILinkEffects.PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason)
     {
-        _evidence.Enqueue(new Evidence(peer, boot, state, reason, null));
-        _host.Observer.Fact(new NodeFact.Peer(peer, boot, state, reason));
+        _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, state, reason, null));
+        _host.Observer.LogEvent(new NodeLogEvent.Peer(peer, incarnation, state, reason));
     }
 
-    void ILinkEffects.PeerRow(NodeId peer, BootId boot, NodeSet hears) => _evidence.Enqueue(new Evidence(peer, boot, default, default, hears));
+    void ILinkEffects.PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears) => _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, default, default, hears));
 
-    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) => _host.Observer.Fact(new NodeFact.Link(peer, link, state));
+    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) => _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
 
     void ILinkEffects.FrameLimitChanged(int frameBytesMax) => totem.OnFrameLimit(frameBytesMax);
 
-    void ILinkEffects.Incompatible(NodeId peer, string mine, string theirs) => _host.Observer.Fact(new NodeFact.Incompatible(peer, mine, theirs));
+    void ILinkEffects.Incompatible(NodeId peer, string local, string remote) => _host.Observer.LogEvent(new NodeLogEvent.Incompatible(peer, local, remote));
 
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet) => links.Send(_now, targets, packet, this);
 
@@ -232,18 +232,18 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         switch (delivery.Service)
         {
             case ServiceId.Groups:
-                Brought |= Brought.Groups;
+                Delivered |= DeliveryKinds.Groups;
                 groups.OnMessage(delivery, payload, this);
                 break;
             case ServiceId.Quorum when ReplicaOf(payload) is { } replica:
-                Brought |= replica.Brings;
+                Delivered |= replica.DeliveryKind;
                 replica.OnMessage(_now, delivery, payload);
                 break;
             case ServiceId.Quorum:
-                Brought |= Brought.Quorum;
+                Delivered |= DeliveryKinds.Quorum;
                 quorum.OnMessage(_now, delivery, payload, this);
                 break;
-            case ServiceId.Reports: _host.Observer.Reported(delivery.Sender, payload); break;
+            case ServiceId.Reports: _host.Observer.ReportReceived(delivery.Sender, payload); break;
             default: _host.Observer.Deliver(delivery, payload); break;
         }
     }
@@ -262,7 +262,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     void ITotemEffects.InstallView(View view)
     {
-        Brought |= Brought.View;
+        Delivered |= DeliveryKinds.View;
         _host.Observer.InstallView(view);
         if (!view.Transitional) DropControl(ServiceId.Quorum);
         quorum.HasOlderPeers = links.HasOlderPeers;
@@ -274,8 +274,8 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
     void ITotemEffects.RingConfirmed(RingId ring, Instant since)
     {
         quorum.OnRingConfirmed(ring, since);
-        var until = since + ReplicationOptions.LeaseOf(quorum.ShortestLeases.LinkDown);
-        if (quorum.VotesEnd < until) until = quorum.VotesEnd;
+        var until = since + ReplicationOptions.LeaseDurationFor(quorum.ShortestLeases.LinkDown);
+        if (quorum.WitnessVotesExpireAt < until) until = quorum.WitnessVotesExpireAt;
         foreach (var replica in replicas) replica.OnRingConfirmed(ring, until);
     }
 
@@ -283,18 +283,18 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     void IQuorumEffects.Changed(QuorumState state)
     {
-        decisions?.Count(quorum.Question, state);
+        decisions?.Count(quorum.Input, state);
         _host.Observer.QuorumChanged(state);
-        TellReplicas(state);
+        NotifyReplicas(state);
     }
 
-    void IQuorumEffects.DetailsChanged(QuorumState state) => TellReplicas(state);
+    void IQuorumEffects.DetailsChanged(QuorumState state) => NotifyReplicas(state);
 
     void IQuorumEffects.ConfigurationChanged(ClusterConfigurationState state) => _host.Observer.ConfigurationChanged(state);
 
-    void IQuorumEffects.ReadFile() => _host.Observer.ReadFile();
+    void IQuorumEffects.ReadFile() => _host.Observer.ReloadRequested();
 
-    void IQuorumEffects.BeginAnew() => _beginsAnew = true;
+    void IQuorumEffects.ReformRing() => _isReformPending = true;
 
     void IQuorumEffects.Persist(QuorumRecord record) => _host.PersistQuorum(record);
 
@@ -311,7 +311,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     void ICpgEffects.Dropped(ulong counter) => _host.Observer.GroupDropped(counter);
 
-    void ITotemEffects.Failed(ulong counter) => _host.Observer.Failed(counter);
+    void ITotemEffects.Failed(ulong counter) => _host.Observer.MessageFailed(counter);
 
     void ITotemEffects.Reserve(ulong upTo) => _host.Reserve(upTo);
 
@@ -321,9 +321,9 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
         _host.Neighbours(ForHost(neighbours));
     }
 
-    void ITotemEffects.Suspect() => _suspects = true;
+    void ITotemEffects.Suspect() => _isSuspicionPending = true;
 
-    void ITotemEffects.Fact(TotemFact fact) => _host.Observer.Fact(new NodeFact.Ring(ForHost(fact)));
+    void ITotemEffects.LogEvent(TotemLogEvent totemEvent) => _host.Observer.LogEvent(new NodeLogEvent.Ring(ForHost(totemEvent)));
 
     void ITotemEffects.Left()
     {

@@ -6,15 +6,15 @@ namespace Membership.Quorum;
 /// <param name="Node">The member.</param>
 /// <param name="File">The voter set from the member's last successful read of its file.</param>
 /// <param name="Problem">The error from a later, failed read; empty if there was none.</param>
-/// <param name="Request">The id of the latest <see cref="QuorumNode.AskToRead"/> request that the member has completed; 0 if none.</param>
-public sealed record MemberFile(NodeId Node, Electorate File, string Problem, ulong Request);
+/// <param name="ReloadRequestId">The id of the latest <see cref="QuorumNode.RequestReload"/> request that the member has completed; 0 if none.</param>
+public sealed record MemberFile(NodeId Node, VoterSet File, string Problem, ulong ReloadRequestId);
 
 /// <summary>The cluster's active configuration, together with the configuration file that each member has reported.</summary>
-/// <param name="InForce">The committed voter set. Before the first primary view it is taken from the files.</param>
-/// <param name="Coming">Voter sets that are pending, or that wait for new nodes to join. Those nodes must be admitted to the ring.</param>
+/// <param name="Active">The committed voter set. Before the first primary view it is taken from the files.</param>
+/// <param name="Upcoming">Voter sets that are pending, or that wait for new nodes to join. Those nodes must be admitted to the ring.</param>
 /// <param name="Files">The members' files, in ascending node order. A member without an entry runs an older version that does not report its file.</param>
-/// <param name="Waits">A sentence that explains why the files have not taken effect; empty if all files match the active configuration.</param>
-public sealed record ClusterConfigurationState(Electorate InForce, IReadOnlyList<Electorate> Coming, IReadOnlyList<MemberFile> Files, string Waits)
+/// <param name="WaitReason">A sentence that explains why the files have not taken effect; empty if all files match the active configuration.</param>
+public sealed record ClusterConfigurationState(VoterSet Active, IReadOnlyList<VoterSet> Upcoming, IReadOnlyList<MemberFile> Files, string WaitReason)
 {
     /// <summary>The nodes that this node must be able to reach, in ascending order: current and upcoming voters. Without quorum this includes the nodes in the local file, which may be the only way to find the cluster.</summary>
     public IReadOnlyList<NodeId> Nodes { get; init; } = [];
@@ -22,5 +22,5 @@ public sealed record ClusterConfigurationState(Electorate InForce, IReadOnlyList
     /// <summary>Compares two states by content.</summary>
     public bool IsSame(ClusterConfigurationState other) =>
         Nodes.SequenceEqual(other.Nodes) &&
-        InForce == other.InForce && Waits == other.Waits && Coming.SequenceEqual(other.Coming) && Files.SequenceEqual(other.Files);
+        Active == other.Active && WaitReason == other.WaitReason && Upcoming.SequenceEqual(other.Upcoming) && Files.SequenceEqual(other.Files);
 }

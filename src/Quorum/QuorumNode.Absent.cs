@@ -9,41 +9,41 @@ namespace Membership.Quorum;
 /// </content>
 public sealed partial class QuorumNode
 {
-    private readonly HashSet<(NodeId Node, bool IsForGood)> _saidDown = [];   // confirmations that this node has proposed in the current view
+    private readonly HashSet<(NodeId Node, bool IsPermanent)> _proposedDown = [];   // confirmations that this node has proposed in the current view
 
     /// <summary>The nodes that can be quorate alone under the committed configuration, a pending one, or an earlier one that they may still use.</summary>
-    private NodeId[] QuorateAlone => [.. Record.Pending.Prepend(Record.Terms).SelectMany(static terms => AloneBy(terms.Electorate!.Rules).Concat(terms.Alone)).Distinct().Order()];   // RestoreRecord and AdoptMergedRecord set the voter set
+    private NodeId[] QuorateAlone => [.. Record.Pending.Prepend(Record.Voting).SelectMany(static voting => NodesQuorateAloneUnder(voting.VoterSet!.Options).Concat(voting.AbsentSoloNodes)).Distinct().Order()];   // RestoreRecord and AdoptMergedRecord set the voter set
 
     /// <summary>Handles the confirmation that some absent nodes are down and run nothing.</summary>
     /// <param name="nodes">The nodes that are confirmed down.</param>
-    /// <param name="forGood">The subset that stays off until it can reach the others. Any other node may be powered on in another partition and act alone under its stale configuration.</param>
+    /// <param name="permanentlyDown">The subset that stays off until it can reach the others. Any other node may be powered on in another partition and act alone under its stale configuration.</param>
     /// <param name="effects">Receives the resulting effects.</param>
-    public void OnConfirmedDown(IReadOnlyCollection<NodeId> nodes, IReadOnlyCollection<NodeId> forGood, IQuorumEffects effects)
+    public void OnConfirmedDown(IReadOnlyCollection<NodeId> nodes, IReadOnlyCollection<NodeId> permanentlyDown, IQuorumEffects effects)
     {
         if (nodes.Count == 0 || !_isPrimary || _isInTransition) return;
         foreach (var node in nodes)
         {
-            var isForGood = forGood.Contains(node);
-            var isWaitedFor = (isForGood && Record.Terms.Alone.Contains(node)) || Record.Unmet.Contains(node);
-            if (isWaitedFor && !IsPresent(node) && _saidDown.Add((node, isForGood))) Propose(ProposalKind.ConfirmDown, 0, node, 0, isForGood, effects);
+            var isPermanent = permanentlyDown.Contains(node);
+            var isWaitedFor = (isPermanent && Record.Voting.AbsentSoloNodes.Contains(node)) || Record.UnaccountedNodes.Contains(node);
+            if (isWaitedFor && !IsPresent(node) && _proposedDown.Add((node, isPermanent))) Propose(ProposalKind.ConfirmDown, 0, node, 0, isPermanent, effects);
         }
     }
 
-    private static IEnumerable<NodeId> AloneBy(QuorumOptions rules) => rules.Mode == QuorumMode.TwoNode ? rules.Voters.Select(static voter => voter.Node) : [];
+    private static IEnumerable<NodeId> NodesQuorateAloneUnder(QuorumOptions options) => options.Mode == QuorumMode.TwoNode ? options.Voters.Select(static voter => voter.Node) : [];
 
     /// <summary>Adds to a new configuration the absent nodes that can still be quorate alone because they cannot persist it. Nodes that the new mode itself allows to be quorate alone are not listed.</summary>
-    private QuorumTerms Remembering(QuorumTerms next)
+    private VotingConfiguration WithAbsentSoloNodes(VotingConfiguration next)
     {
-        if (next.RulesNumber == 0) return next;
-        return next with { Alone = [.. QuorateAlone.Except(AloneBy(next.Electorate!.Rules)).Where(IsAway)] };   // a configuration created here always has a voter set
+        if (next.ProtocolVersion == 0) return next;
+        return next with { AbsentSoloNodes = [.. QuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)] };   // a configuration created here always has a voter set
     }
 
-    private QuorumTerms WithoutWaitingFor(NodeId node, bool isForGood, IQuorumEffects effects)
+    private VotingConfiguration ApplyConfirmedDown(NodeId node, bool isPermanent, IQuorumEffects effects)
     {
-        MissNoLonger(node, effects);
-        if (!isForGood && Record.Terms.RulesNumber > 1) return Record.Terms;   // in protocol version 1 every confirmation was permanent
-        return Record.Terms with { Alone = [.. Record.Terms.Alone.Where(other => other != node)] };
+        RemoveUnaccountedNode(node, effects);
+        if (!isPermanent && Record.Voting.ProtocolVersion > 1) return Record.Voting;   // in protocol version 1 every confirmation was permanent
+        return Record.Voting with { AbsentSoloNodes = [.. Record.Voting.AbsentSoloNodes.Where(other => other != node)] };
     }
 
-    private bool IsAway(NodeId node) => !_present.Exists(present => present.Node == node && !present.IsOutdated);
+    private bool IsAbsentOrOutdated(NodeId node) => !_present.Exists(present => present.Node == node && !present.IsOutdated);
 }

@@ -12,56 +12,56 @@ namespace Membership.Quorum;
 public sealed partial class QuorumNode
 {
     private QuorumLease? _lease;
-    private RingId _confirmed;
+    private RingId _confirmedRing;
     private Instant _confirmedSince;
-    private bool _cameWhole;
-    private Instant? _carried;
+    private bool _allMembersContinued;
+    private Instant? _carriedExclusiveFrom;
 
     /// <summary>The time that a new primary view waits before it may act exclusively.</summary>
-    private TimeSpan ExclusiveDelay => Outlast(LongestLeases.Lease);
+    private TimeSpan ExclusiveDelay => AddDriftMargin(LongestLeases.Lease);
 
     /// <summary>Adds the clock drift margin. After the returned time on this node's clock, the lease has expired on every other clock.</summary>
-    private static TimeSpan Outlast(TimeSpan lease) => lease + (lease / QuorumOptions.ClockMargin);
+    private static TimeSpan AddDriftMargin(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
 
     /// <summary>Records that every member of the ring has handled the token after <paramref name="since"/>, and renews the view's lease from that time.</summary>
     public void OnRingConfirmed(RingId ring, Instant since)
     {
-        (_confirmed, _confirmedSince) = (ring, since);
+        (_confirmedRing, _confirmedSince) = (ring, since);
         if (_lease is not null) Renew(_lease);
     }
 
     /// <summary>Records, when a regular view ends, whether all its members move to the next view together.</summary>
-    private void NoteWhoComes(View transitional) => _cameWhole = transitional.Left.Count == 0;
+    private void RecordTransition(View transitional) => _allMembersContinued = transitional.Left.Count == 0;
 
     /// <summary>Resets the lease for a new regular view. The wait for exclusivity is skipped only if all members of the previous primary view move directly to this one, because then none of them can have been in another primary view.
     /// The exception is a view that depended on the witness while a voter is absent: the witness may have given its votes to that voter's partition, which shares no member with this one.</summary>
-    private void BeginLease(View view, bool wasQuorate)
+    private void ResetLease(View view, bool wasQuorate)
     {
-        var mayOthersHaveActed = _restsOnWitness && KnownRules.Any(rules => rules.Voters.Any(voter => !Contains(view, voter.Node)));
-        _carried = _cameWhole && wasQuorate && !_isSynchronizing && !mayOthersHaveActed ? _lease?.ExclusiveFrom : null;
+        var mayOthersHaveActed = _dependsOnWitness && ActiveAndPendingOptions.Any(options => options.Voters.Any(voter => !Contains(view, voter.Node)));
+        _carriedExclusiveFrom = _allMembersContinued && wasQuorate && !_isSynchronizing && !mayOthersHaveActed ? _lease?.ExclusiveFrom : null;
         _lease = null;
     }
 
     /// <summary>Creates or drops the lease after a quorum decision. A view that loses quorum and regains it (through the witness or a vote change) waits again, because another partition may have had quorum in between.</summary>
-    private void SettleLease(Instant now, View view, bool isQuorate)
+    private void UpdateLease(Instant now, View view, bool isQuorate)
     {
         if (!isQuorate || !MayBeExclusive(view)) _lease = null;
         else if (_lease is null)
         {
-            _lease = new QuorumLease(view, _carried ?? now + ExclusiveDelay);
+            _lease = new QuorumLease(view, _carriedExclusiveFrom ?? now + ExclusiveDelay);
             Renew(_lease);
         }
 
-        _carried = null;
+        _carriedExclusiveFrom = null;
     }
 
     /// <summary>Returns false if an absent node can be quorate alone, as in two-node mode. That node may be acting too, so this view never gets an exclusive lease.</summary>
-    private bool MayBeExclusive(View view) => Record.Terms.RulesNumber > 0
+    private bool MayBeExclusive(View view) => Record.Voting.ProtocolVersion > 0
         ? QuorateAlone.All(node => Contains(view, node))
-        : KnownRules.All(rules => rules.Mode != QuorumMode.TwoNode || view.Members.Count >= rules.Voters.Count);
+        : ActiveAndPendingOptions.All(options => options.Mode != QuorumMode.TwoNode || view.Members.Count >= options.Voters.Count);
 
     private void Renew(QuorumLease lease)
     {
-        if (lease.View.Id.Ring == _confirmed) lease.Renew(Earlier(_confirmedSince + ShortestLeases.Lease, VotesEnd));
+        if (lease.View.Id.Ring == _confirmedRing) lease.Renew(Min(_confirmedSince + ShortestLeases.Lease, WitnessVotesExpireAt));
     }
 }

@@ -59,14 +59,14 @@ public sealed record QuorumOptions
     /// <summary>Protocol version 3. It changes several decisions about quorum, resources and locks, each documented where it is checked. Older releases keep the previous behaviour.</summary>
     public const uint ThirdRules = 3;
 
-    /// <summary>The highest protocol version that this release supports. See <see cref="QuorumState.RulesNumber"/>.</summary>
+    /// <summary>The highest protocol version that this release supports. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
     public const uint NewestRules = ThirdRules;
 
     /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
     /// <summary>The highest protocol version that this node supports. This setting is local and not replicated. With 0, the node behaves like a release that predates protocol versions.</summary>
-    public uint KnowsRules { get; init; } = NewestRules;
+    public uint SupportedProtocolVersion { get; init; } = NewestRules;
 
     /// <summary>All configured nodes, in ascending id order.</summary>
     public required IReadOnlyList<Voter> Voters { get; init; }
@@ -103,7 +103,7 @@ public sealed record QuorumOptions
     public TimeSpan LinkDown { get; init; }
 
     /// <summary>The bound on clock drift, as a divisor: the clock rates of two nodes differ by at most 1/5. Nodes wait for a remote lease that fraction longer. (chrony slews a clock by at most 1/12, so two clocks slewed in opposite directions differ by 18 %.)</summary>
-    public const int ClockMargin = 5;
+    public const int ClockDriftDivisor = 5;
 
     public WitnessAlgorithm Witness { get; init; }
 

@@ -12,7 +12,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     private const byte IsFreshFlag = 4;
 
     /// <summary>The voter set in the member's configuration file; null if the member runs an older version that does not send it.</summary>
-    public Electorate? File { get; init; }
+    public VoterSet? File { get; init; }
 
     /// <summary>Writes the report after the message header, in the format that older versions understand.</summary>
     public void Write(StateWriter writer)
@@ -25,7 +25,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     public void WriteFull(StateWriter writer)
     {
         Write(writer);
-        writer.Electorates(Record, File);
+        writer.VoterSets(Record, File);
     }
 
     /// <summary>Reads a report from the rest of a message. Returns null if it is malformed.</summary>
@@ -34,10 +34,10 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
         var flags = reader.Byte();
         var record = reader.Record();
         if (record is null || flags > (WaitsForAllFlag | WasQuorateFlag | IsFreshFlag)) return null;
-        Electorate? file = null;
+        VoterSet? file = null;
         if (isFull)
         {
-            record = reader.Electorates(record, out file);
+            record = reader.VoterSets(record, out file);
             if (file is null) return null;
         }
 
@@ -49,25 +49,25 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     public static QuorumRecord Merge(IReadOnlyCollection<QuorumReport> reports)
     {
         var newest = QuorumRecord.Empty;
-        var named = QuorumTerms.Configured;   // the newest configuration that has a voter set
+        var newestWithVoterSet = VotingConfiguration.Initial;   // the newest configuration that has a voter set
         foreach (var report in reports)
         {
             if (report.Record.Epoch > newest.Epoch) newest = newest with { Epoch = report.Record.Epoch, Members = report.Record.Members };
-            if (QuorumTerms.Compare(report.Record.Terms, newest.Terms) > 0) newest = newest with { Terms = report.Record.Terms };
-            if (report.Record.Terms.Electorate is not null && QuorumTerms.Compare(report.Record.Terms, named) > 0) named = report.Record.Terms;
-            newest = newest with { Earlier = newest.Earlier.Longer(report.Record.Earlier) };
+            if (VotingConfiguration.Compare(report.Record.Voting, newest.Voting) > 0) newest = newest with { Voting = report.Record.Voting };
+            if (report.Record.Voting.VoterSet is not null && VotingConfiguration.Compare(report.Record.Voting, newestWithVoterSet) > 0) newestWithVoterSet = report.Record.Voting;
+            newest = newest with { EarlierLeases = newest.EarlierLeases.Longer(report.Record.EarlierLeases) };
         }
 
         // Older versions report no voter set. They are admitted to the ring only if their file matches the active one.
-        newest = newest with { Terms = newest.Terms with { Electorate = newest.Terms.Electorate ?? named.Electorate, RulesNumber = reports.Max(static report => report.Record.Terms.RulesNumber) } };
-        SortedSet<QuorumTerms> pending = new(Comparer<QuorumTerms>.Create(QuorumTerms.Compare));
+        newest = newest with { Voting = newest.Voting with { VoterSet = newest.Voting.VoterSet ?? newestWithVoterSet.VoterSet, ProtocolVersion = reports.Max(static report => report.Record.Voting.ProtocolVersion) } };
+        SortedSet<VotingConfiguration> pending = new(Comparer<VotingConfiguration>.Create(VotingConfiguration.Compare));
         var highest = 0UL;
         foreach (var report in reports)
         {
             // An operator may have lowered the expected votes. Ignore the highest value of a member that missed that change.
-            if (report.Record.Terms.IsSame(newest.Terms)) highest = Math.Max(highest, report.Record.HighestExpected);
-            pending.UnionWith(report.Record.Pending.Where(terms => terms.Counter > newest.Terms.Counter || IsRival(terms, newest.Terms)));
-            if (IsRival(report.Record.Terms, newest.Terms)) pending.Add(report.Record.Terms);
+            if (report.Record.Voting.IsSame(newest.Voting)) highest = Math.Max(highest, report.Record.HighestExpected);
+            pending.UnionWith(report.Record.Pending.Where(voting => voting.Number > newest.Voting.Number || IsConflicting(voting, newest.Voting)));
+            if (IsConflicting(report.Record.Voting, newest.Voting)) pending.Add(report.Record.Voting);
         }
 
         return newest with { Pending = [.. pending.TakeLast(QuorumRecord.PendingMax)], HighestExpected = highest };
@@ -76,18 +76,18 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     /// <summary>Returns the record with a voter set in each of its configurations. If none was committed, the files supply it. If the files differ, the others become pending, so quorum is required under all of them. Pending configurations written by an older version get the active voter set.</summary>
     /// <param name="record">The record to complete.</param>
     /// <param name="files">The voter sets from the members' files; at least one.</param>
-    public static QuorumRecord Found(QuorumRecord record, IEnumerable<Electorate> files)
+    public static QuorumRecord WithVoterSets(QuorumRecord record, IEnumerable<VoterSet> files)
     {
-        SortedSet<Electorate> all = record.Terms.Electorate is { } known ? [known] : [.. files];
-        var rivals = all.SkipLast(1).Take(QuorumRecord.PendingMax - record.Pending.Count).Select(file => record.Terms with { Electorate = file });
+        SortedSet<VoterSet> all = record.Voting.VoterSet is { } known ? [known] : [.. files];
+        var conflicting = all.SkipLast(1).Take(QuorumRecord.PendingMax - record.Pending.Count).Select(file => record.Voting with { VoterSet = file });
         return record with
         {
-            Terms = record.Terms with { Electorate = all.Max },
-            Pending = [.. rivals, .. record.Pending.Select(terms => terms.Electorate is null ? terms with { Electorate = all.Max } : terms)],
+            Voting = record.Voting with { VoterSet = all.Max },
+            Pending = [.. conflicting, .. record.Pending.Select(voting => voting.VoterSet is null ? voting with { VoterSet = all.Max } : voting)],
         };
     }
 
     /// <summary>Returns true if two configurations have the same number but different voter sets. They were created independently and neither is newer, so a partition needs quorum under both.</summary>
-    private static bool IsRival(QuorumTerms terms, QuorumTerms newest) =>
-        terms.Counter == newest.Counter && terms.Electorate is not null && newest.Electorate is not null && terms.Electorate != newest.Electorate;
+    private static bool IsConflicting(VotingConfiguration voting, VotingConfiguration newest) =>
+        voting.Number == newest.Number && voting.VoterSet is not null && newest.VoterSet is not null && voting.VoterSet != newest.VoterSet;
 }

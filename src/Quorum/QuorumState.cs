@@ -38,10 +38,10 @@ public sealed record QuorumState(
     public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
 
     /// <summary>The number of the witness's grant to this view; 0 if there is none. If two views have consecutive numbers, no other partition had the votes in between.</summary>
-    public uint Grant { get; init; }
+    public uint GrantNumber { get; init; }
 
     /// <summary>The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.</summary>
-    public LeaseTimes WaitsBy { get; init; }
+    public LeaseTimes LongestLeases { get; init; }
 
     /// <summary>The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.</summary>
     public IReadOnlyCollection<NodeId> QuorateAlone { get; init; } = [];
@@ -50,10 +50,10 @@ public sealed record QuorumState(
     /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an operation differently would diverge and could start a resource twice.
     /// The version therefore increases at one log position, once every node supports it, and never decreases. 0 is the behaviour of releases that predate protocol versions.
     /// </summary>
-    public uint RulesNumber { get; init; }
+    public uint ProtocolVersion { get; init; }
 
     /// <summary>True if an earlier view started a protocol upgrade that another partition may have committed. No decisions are made under the old version until this view has committed the upgrade too.</summary>
-    public bool AreRulesComing { get; init; }
+    public bool IsProtocolUpgradePending { get; init; }
 
     /// <summary>The members that do not support the cluster's protocol version. They take part in no decision until they are upgraded.</summary>
     public IReadOnlyCollection<NodeId> Outdated { get; init; } = [];
@@ -62,13 +62,13 @@ public sealed record QuorumState(
     public bool HasUnawareMember { get; init; }
 
     /// <summary>The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if that version is already active.</summary>
-    public IReadOnlyCollection<NodeId> RulesAwait { get; init; } = [];
+    public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
 
     /// <summary>Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when the view becomes primary, identically on all members.</summary>
     public IReadOnlyCollection<NodeId> MayHaveActed { get; init; } = [];
 
     /// <summary>The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.</summary>
-    public uint LeastEra { get; init; }
+    public uint MinimumEra { get; init; }
 }
 
 /// <summary>A change requested by an operator. It takes effect at the same log position on all members.</summary>
@@ -93,7 +93,7 @@ public abstract record QuorumChange
 /// <param name="IsGranted">True if the witness's votes count for this partition.</param>
 /// <param name="Epoch">The grant number, which increases with each decision of the witness.</param>
 /// <param name="Reason">A sentence that explains the witness's decision.</param>
-public sealed record WitnessAnswer(RingId Ring, bool IsGranted, ulong Epoch, string Reason)
+public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, string Reason)
 {
     /// <summary>For a grant, an era higher than any that another partition can have used with the witness's votes; 0 if unknown.</summary>
     public ulong Era { get; init; }
@@ -102,7 +102,7 @@ public sealed record WitnessAnswer(RingId Ring, bool IsGranted, ulong Epoch, str
     public Instant Until { get; init; } = Instant.Never;
 
     /// <summary>For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an older version.</summary>
-    public ulong? Elsewhere { get; init; }
+    public ulong? LastGrantElsewhere { get; init; }
 }
 
 /// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>
@@ -130,7 +130,7 @@ public interface IQuorumEffects
     }
 
     /// <summary>Asks the host to re-form the ring. The other members still count an expired witness grant, and its withdrawal is stuck behind other messages. A new view makes them recount.</summary>
-    void BeginAnew()
+    void ReformRing()
     {
     }
 

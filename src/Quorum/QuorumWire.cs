@@ -24,16 +24,16 @@ internal enum QuorumMessageKind : byte
     File = 6,
 
     /// <summary>The highest configuration number that the witness has persisted, as reported to the sender.</summary>
-    WitnessTerms = 7,
+    WitnessVotingNumber = 7,
 
     /// <summary>An operator asks every member to reload its configuration file.</summary>
     ReadFiles = 8,
 
     /// <summary>The sender's highest supported protocol version and the version that it uses. Sent before the report. Older versions ignore this message and never send it.</summary>
-    Rules = 9,
+    ProtocolVersion = 9,
 
     /// <summary>The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a grant, from protocol version 1 on.</summary>
-    Elsewhere = 10,
+    LastGrantElsewhere = 10,
 }
 
 /// <summary>The kind of change that a proposal requests.</summary>
@@ -44,7 +44,7 @@ internal enum ProposalKind : byte
     CancelWaitForAll = 3,
 
     /// <summary>Excludes the absent voters, because the last-man-standing window has elapsed.</summary>
-    GiveUpAbsent = 4,
+    ExcludeAbsent = 4,
 
     /// <summary>Excludes the votes of the given node, which left cleanly.</summary>
     Downscale = 5,
@@ -60,15 +60,15 @@ internal enum ProposalKind : byte
 internal static class QuorumFields
 {
     /// <summary>The minimum size of a serialized voting configuration: its number, three empty lists and the expected votes.</summary>
-    private const int TermsBytesMin = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1;
+    private const int VotingBytesMin = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1;
 
     public static void Record(this StateWriter writer, QuorumRecord record)
     {
         writer.UInt64(record.Epoch);
-        writer.FewNodes(record.Members);
-        Terms(writer, record.Terms);
+        writer.ShortNodeList(record.Members);
+        WriteVoting(writer, record.Voting);
         writer.Byte((byte)record.Pending.Count);
-        foreach (var terms in record.Pending) Terms(writer, terms);
+        foreach (var voting in record.Pending) WriteVoting(writer, voting);
         writer.UInt64(record.HighestExpected);
     }
 
@@ -76,63 +76,63 @@ internal static class QuorumFields
     public static QuorumRecord? Record(this ref StateReader reader)
     {
         var epoch = reader.UInt64();
-        var members = reader.FewNodes();
-        var terms = Terms(ref reader);
-        var pending = new QuorumTerms[Few(ref reader, QuorumRecord.PendingMax, TermsBytesMin)];
+        var members = reader.ShortNodeList();
+        var voting = ReadVoting(ref reader);
+        var pending = new VotingConfiguration[ReadByteCount(ref reader, QuorumRecord.PendingMax, VotingBytesMin)];
         for (var i = 0; i < pending.Length && !reader.HasFailed; i++)
         {
-            pending[i] = Terms(ref reader);
-            var previous = i == 0 ? terms : pending[i - 1];
-            if (pending[i].Counter < previous.Counter) reader.Fail();
+            pending[i] = ReadVoting(ref reader);
+            var previous = i == 0 ? voting : pending[i - 1];
+            if (pending[i].Number < previous.Number) reader.Fail();
         }
 
         var highest = reader.UInt64();
         if (highest > QuorumOptions.ExpectedMax) reader.Fail();
-        return reader.HasFailed ? null : new QuorumRecord(epoch, members, terms, pending, highest);
+        return reader.HasFailed ? null : new QuorumRecord(epoch, members, voting, pending, highest);
     }
 
-    private static void Terms(StateWriter writer, QuorumTerms terms)
+    private static void WriteVoting(StateWriter writer, VotingConfiguration voting)
     {
-        writer.UInt64(terms.Counter);
-        writer.Byte((byte)terms.Votes.Count);
-        foreach (var voter in terms.Votes)
+        writer.UInt64(voting.Number);
+        writer.Byte((byte)voting.Votes.Count);
+        foreach (var voter in voting.Votes)
         {
             writer.Node(voter.Node);
             writer.UInt64(voter.Votes);
         }
 
-        writer.FewNodes(terms.Out);
-        writer.UInt64(terms.Expected);
-        writer.FewNodes(terms.Last);
+        writer.ShortNodeList(voting.Excluded);
+        writer.UInt64(voting.Expected);
+        writer.ShortNodeList(voting.LastPrimaryMembers);
     }
 
-    private static QuorumTerms Terms(ref StateReader reader)
+    private static VotingConfiguration ReadVoting(ref StateReader reader)
     {
         var counter = reader.UInt64();
-        var votes = ArrayOf<Voter>(Few(ref reader, NodeTable.Max, sizeof(ushort) + sizeof(ulong)));
+        var votes = ArrayOf<Voter>(ReadByteCount(ref reader, NodeTable.Max, sizeof(ushort) + sizeof(ulong)));
         for (var i = 0; i < votes.Length; i++)
         {
             votes[i] = new Voter(reader.Node(), reader.UInt64());
             if (votes[i].Votes > QuorumOptions.VotesMax || (i > 0 && votes[i].Node <= votes[i - 1].Node)) reader.Fail();
         }
 
-        var absent = reader.FewNodes();
+        var absent = reader.ShortNodeList();
         var expected = reader.UInt64();
         if (expected > QuorumOptions.ExpectedMax) reader.Fail();
-        return new QuorumTerms(counter, votes, absent, expected, reader.FewNodes());
+        return new VotingConfiguration(counter, votes, absent, expected, reader.ShortNodeList());
     }
 
     /// <summary>Writes a one-byte count and the node ids. The list must be in ascending order and no longer than the maximum cluster size.</summary>
-    public static void FewNodes(this StateWriter writer, IReadOnlyList<NodeId> nodes)
+    public static void ShortNodeList(this StateWriter writer, IReadOnlyList<NodeId> nodes)
     {
         writer.Byte((byte)nodes.Count);
         foreach (var node in nodes) writer.Node(node);
     }
 
-    /// <summary>Reads a list written by <see cref="FewNodes(StateWriter, IReadOnlyList{NodeId})"/>.</summary>
-    public static NodeId[] FewNodes(this ref StateReader reader)
+    /// <summary>Reads a list written by <see cref="ShortNodeList(StateWriter, IReadOnlyList{NodeId})"/>.</summary>
+    public static NodeId[] ShortNodeList(this ref StateReader reader)
     {
-        var nodes = ArrayOf<NodeId>(Few(ref reader, NodeTable.Max, sizeof(ushort)));
+        var nodes = ArrayOf<NodeId>(ReadByteCount(ref reader, NodeTable.Max, sizeof(ushort)));
         for (var i = 0; i < nodes.Length; i++)
         {
             nodes[i] = reader.Node();
@@ -143,9 +143,9 @@ internal static class QuorumFields
     }
 
     /// <summary>Reads and validates a one-byte element count. Returns zero on failure.</summary>
-    private static int Few(ref StateReader reader, int max, int bytesEach)
+    private static int ReadByteCount(ref StateReader reader, int max, int bytesEach)
     {
-        var count = reader.CountOf(reader.Byte(), bytesEach);
+        var count = reader.ValidateCount(reader.Byte(), bytesEach);
         if (count <= max) return count;
         reader.Fail();
         return 0;

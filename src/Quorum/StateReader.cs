@@ -10,8 +10,8 @@ public ref struct StateReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    /// <summary>The protocol version that the input was written for. See <see cref="QuorumState.RulesNumber"/>.</summary>
-    public uint Rules { get; set; }
+    /// <summary>The protocol version that the input was written for. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
+    public uint ProtocolVersion { get; set; }
 
     /// <summary>True if the input was truncated or invalid. Values read after the failure are meaningless.</summary>
     public bool HasFailed { get; private set; }
@@ -76,11 +76,11 @@ public ref struct StateReader(ReadOnlySpan<byte> bytes)
         return default;
     }
 
-    /// <summary>Reads a 16-bit element count and validates it with <see cref="CountOf"/>.</summary>
-    public int Count(int bytesEach) => CountOf(UInt16(), bytesEach);
+    /// <summary>Reads a 16-bit element count and validates it with <see cref="ValidateCount"/>.</summary>
+    public int Count(int bytesEach) => ValidateCount(UInt16(), bytesEach);
 
     /// <summary>Returns the count if the remaining input can hold that many elements of the given minimum size; otherwise fails. This stops a corrupt count from causing a large allocation.</summary>
-    public int CountOf(int count, int bytesEach)
+    public int ValidateCount(int count, int bytesEach)
     {
         if (count * bytesEach <= _rest.Length) return count;
         Fail();

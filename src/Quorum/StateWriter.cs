@@ -10,11 +10,11 @@ public sealed class StateWriter
 {
     private readonly List<byte> _bytes = [];
 
-    /// <summary>The protocol version that the reader will use. See <see cref="QuorumState.RulesNumber"/>.</summary>
-    public uint Rules { get; init; }
+    /// <summary>The protocol version that the reader will use. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
+    public uint ProtocolVersion { get; init; }
 
     /// <summary>Replaces each string before it is written; null writes strings unchanged.</summary>
-    public Func<string, string>? TextAs { get; init; }
+    public Func<string, string>? MapText { get; init; }
 
     /// <summary>The number of bytes written so far.</summary>
     public int Length => _bytes.Count;
@@ -64,7 +64,7 @@ public sealed class StateWriter
         foreach (var node in nodes) Node(node);
     }
 
-    public void Text(string text) => Blob(Encoding.UTF8.GetBytes(TextAs is { } instead ? instead(text) : text));
+    public void Text(string text) => Blob(Encoding.UTF8.GetBytes(MapText is { } map ? map(text) : text));
 
     public void Texts(IReadOnlyCollection<string> texts)
     {

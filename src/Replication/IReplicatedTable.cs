@@ -6,21 +6,21 @@ namespace Membership.Replication;
 /// <summary>A position in the history of a replicated table, like a Raft term and index. It advances identically on all members.</summary>
 /// <param name="Era">The epoch of the replicated state. Each later primary view has a higher era.</param>
 /// <param name="Step">The number of operations and other events applied in this era.</param>
-public readonly record struct Place(ulong Era, ulong Step)
+public readonly record struct LogPosition(ulong Era, ulong Step)
 {
     /// <summary>Returns true if this position is later than the other.</summary>
-    public bool IsAfter(Place other) => Era > other.Era || (Era == other.Era && Step > other.Step);
+    public bool IsAfter(LogPosition other) => Era > other.Era || (Era == other.Era && Step > other.Step);
 }
 
 /// <summary>A member of a primary view, which is a quorate view whose state exchange has completed.</summary>
 /// <param name="Node">The member's node id.</param>
-/// <param name="Boot">The member's short incarnation id.</param>
+/// <param name="Incarnation">The member's short incarnation id.</param>
 /// <param name="Local">The data that the member's <see cref="IReplicatedTable.WriteLocal"/> wrote at the start of the view.</param>
-/// <param name="Rules">The protocol version in which the local data is encoded.</param>
-public sealed record ReplicaMember(NodeId Node, ulong Boot, ReadOnlyMemory<byte> Local, uint Rules = 0)
+/// <param name="ProtocolVersion">The protocol version in which the local data is encoded.</param>
+public sealed record ReplicaMember(NodeId Node, ulong Incarnation, ReadOnlyMemory<byte> Local, uint ProtocolVersion = 0)
 {
     /// <summary>True if the member's state differs from the adopted state, or the member knows of an era later than its state. The adopted state's entries for this member may then have ended in a history that it does not include.</summary>
-    public bool IsOutOfStep { get; init; }
+    public bool HasDivergentState { get; init; }
 }
 
 /// <summary>A replicated state machine that is identical on all members of a primary view. <see cref="ReplicationNode"/> calls it in the same order on every member, and it must depend only on its arguments and its state.</summary>
@@ -33,34 +33,34 @@ public interface IReplicatedTable
     IReadOnlyCollection<NodeId> ConfirmedDown { get; }
 
     /// <summary>Sets the protocol version with which the table makes decisions and encodes operations. All members switch at the same position in the total order. Called before each view and after the state has been replaced.</summary>
-    void GoBy(uint rules)
+    void SetProtocolVersion(uint protocolVersion)
     {
     }
 
     /// <summary>Supplies the quorum state before a view begins and after each change. It is identical on all members at the start of the view, but later changes may reach them at different log positions.</summary>
-    void Judge(QuorumState verdict)
+    void OnQuorumState(QuorumState quorum)
     {
     }
 
     /// <summary>
     /// Returns a pending local operation in the form in which it must be resent. The operation was written for an earlier view, which did not order it, or for another protocol version.
     /// </summary>
-    byte[] Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => operation.ToArray();
+    byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => operation.ToArray();
 
     /// <summary>Applies an operation in total order and ignores it if it is malformed. It must be applied even if its sender has since left, because other nodes may have acted on it.</summary>
-    void Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation);
+    void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation);
 
     /// <summary>Starts a primary view. The table already holds the newest state that any member had.</summary>
-    /// <param name="place">The log position at which the view starts.</param>
+    /// <param name="position">The log position at which the view starts.</param>
     /// <param name="members">The members, in ascending node order.</param>
-    /// <param name="isClear">True if no node outside the view can hold a lease. Otherwise <see cref="Cleared"/> follows, unless the view ends first.</param>
-    void BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear);
+    /// <param name="earlierLeasesExpired">True if no node outside the view can hold a lease. Otherwise <see cref="OnEarlierLeasesExpired"/> follows, unless the view ends first.</param>
+    void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired);
 
     /// <summary>Reports that all earlier leases have expired, so no node outside the view holds anything from this position on.</summary>
-    void Cleared(Place place);
+    void OnEarlierLeasesExpired(LogPosition position);
 
-    /// <summary>Reports that earlier leases have expired except on absent nodes that can be quorate alone, which may keep running indefinitely. <see cref="Cleared"/> may still follow.</summary>
-    void Parted(Place place)
+    /// <summary>Reports that earlier leases have expired except on absent nodes that can be quorate alone, which may keep running indefinitely. <see cref="OnEarlierLeasesExpired"/> may still follow.</summary>
+    void OnIndefinitePartition(LogPosition position)
     {
     }
 
@@ -98,20 +98,20 @@ public interface ILargeTable : IReplicatedTable
     /// <summary>
     /// Rolls back what the sessions of the given member incarnations were granted after a log position. Called before a primary view begins if an absent node may be quorate alone: that node may not have seen these grants and may issue conflicting ones. The rollback is safe because no client was notified of them.
     /// </summary>
-    void TakeBackAfter(Place place, IReadOnlyDictionary<NodeId, ulong> members);
+    void RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members);
 
     /// <summary>Writes a digest that distinguishes this state from others. Equal states must produce identical bytes.</summary>
     void WriteDigest(StateWriter writer);
 
-    /// <summary>Starts a snapshot of the current state, which <see cref="WritePiece"/> then serializes.</summary>
-    void BeginCopy();
+    /// <summary>Starts a snapshot of the current state, which <see cref="WriteChunk"/> then serializes.</summary>
+    void BeginSnapshot();
 
     /// <summary>Writes the next snapshot chunk of about the given size. Returns true if it was the last chunk.</summary>
-    bool WritePiece(StateWriter writer, int bytes);
+    bool WriteChunk(StateWriter writer, int bytes);
 
     /// <summary>Ends the snapshot and discards any unsent part.</summary>
-    void EndCopy();
+    void EndSnapshot();
 
     /// <summary>Reads a snapshot chunk. The last chunk replaces the state. A malformed chunk fails the reader.</summary>
-    void ReadPiece(ref StateReader reader, bool isFirst, bool isLast);
+    void ReadChunk(ref StateReader reader, bool isFirst, bool isLast);
 }

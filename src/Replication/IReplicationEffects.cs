@@ -7,13 +7,13 @@ namespace Membership.Replication;
 public interface IReplicationEffects
 {
     /// <summary>Submits a message for <em>safe</em> delivery. It is never rejected, and is lost only if this node stops or the view ends before the ring has taken it.</summary>
-    void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody);
+    void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits);
 
     /// <summary>Persists the record. The host then calls <see cref="ReplicationNode.OnPersisted"/>, and supplies the latest record at the next startup.</summary>
     void Persist(TableRecord record);
 
     /// <summary>Reports that the operation with this number from <see cref="ReplicationNode.Submit"/> was applied at or before the given log position and is on this node's disk.</summary>
-    void OperationDone(ulong number, Place place);
+    void OperationDone(ulong number, LogPosition position);
 
     /// <summary>Reports a new era. The host must raise the ring sequence number to at least this value, so that eras keep increasing across a full cluster restart.</summary>
     void EraBegan(ulong era);
@@ -22,5 +22,5 @@ public interface IReplicationEffects
     void LeaseRenewed(Instant until);
 
     /// <summary>Reports, for the log, that a member's state diverged at a log position where it must be identical. This indicates a bug. All members adopt one of the states.</summary>
-    void StateDiffered(NodeId node, Place place);
+    void StateDiverged(NodeId node, LogPosition position);
 }

@@ -16,18 +16,18 @@ namespace Membership.Replication;
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly SortedSet<NodeId> _speakers = [];   // members that have not yet sent LeasesExpired
-    private readonly SortedSet<NodeId> _silent = [];     // members that have sent neither LeasesExpired nor IndefinitePartition
+    private readonly SortedSet<NodeId> _awaitingExpiry = [];   // members that have not yet sent LeasesExpired
+    private readonly SortedSet<NodeId> _awaitingAnyConfirmation = [];     // members that have sent neither LeasesExpired nor IndefinitePartition
     private Instant _started;
-    private Instant _lastToken;      // the last token handled before this ring, or the startup time if that is later
+    private Instant _lastTokenAt;      // the last token handled before this ring, or the startup time if that is later
     private Instant _quorateSince;
-    private Gain _gain;
+    private QuorumGain _quorumGain;
     private uint _lastGrant;         // the latest witness grant to a primary view that included this node
-    private Instant _clearAt = Instant.Never;
-    private bool _countsFromWord;    // restart the wait when a solo-quorate node is confirmed down: it may have issued grants until then
-    private bool _isSpeaker;
-    private bool _hasSaidClear;
-    private bool _hasSaidParted;
+    private Instant _confirmExpiryAt = Instant.Never;
+    private bool _waitsAfterConfirmedDown;    // restart the wait when a solo-quorate node is confirmed down: it may have issued grants until then
+    private bool _mustConfirmExpiry;
+    private bool _hasSentExpiry;
+    private bool _hasSentPartition;
     private (RingId Ring, Instant Until) _confirmed;
 
     /// <summary>Handles the return of the token, which proves that every member has handled it since this node forwarded it. In a quorate view, extends the lease to <paramref name="until"/>.</summary>
@@ -35,18 +35,18 @@ public sealed partial class ReplicationNode
     {
         _confirmed = (ring, until);
         if (_view is null || ring != _view.Id.Ring) return;
-        Renew(effects);
+        RenewLease(effects);
     }
 
-    private void Renew(IReplicationEffects effects)
+    private void RenewLease(IReplicationEffects effects)
     {
-        if (_verdict is not { IsQuorate: true } || _confirmed.Ring != _view!.Id.Ring || _confirmed.Until <= HoldsUntil) return;
-        HoldsUntil = _confirmed.Until;
-        if (Place != default) effects.LeaseRenewed(HoldsUntil);   // the default position means that no table is in use
+        if (_quorum is not { IsQuorate: true } || _confirmed.Ring != _view!.Id.Ring || _confirmed.Until <= LeaseExpiresAt) return;
+        LeaseExpiresAt = _confirmed.Until;
+        if (Position != default) effects.LeaseRenewed(LeaseExpiresAt);   // the default position means that no table is in use
     }
 
     /// <summary>The way in which a view that started without quorum gained it.</summary>
-    private enum Gain
+    private enum QuorumGain
     {
         /// <summary>The view was quorate as soon as the quorum layer had synchronised its members.</summary>
         None,
@@ -58,77 +58,77 @@ public sealed partial class ReplicationNode
         Other,
     }
 
-    private void NoteGrant() => _lastGrant = Math.Max(_lastGrant, _verdict!.Grant);   // not null in a primary view
+    private void RecordWitnessGrant() => _lastGrant = Math.Max(_lastGrant, _quorum!.GrantNumber);   // not null in a primary view
 
     /// <summary>
     /// Returns true if no other partition can have been quorate since the primary view that had the given witness grant. Quorums made only of nodes intersect, but quorums that rely on the witness need not
     /// share a node, so their grant numbers must be equal or consecutive. If this returns false, the time of a member's last token is no bound on earlier leases.
     /// </summary>
-    private bool IsInherited(uint lastGrant) => _gain switch
+    private bool IsQuorumContinuous(uint lastGrant) => _quorumGain switch
     {
-        Gain.Other => false,
-        Gain.None when !_verdict!.WitnessGranted => true,
-        _ => lastGrant > 0 && _verdict!.Grant - lastGrant <= 1,
+        QuorumGain.Other => false,
+        QuorumGain.None when !_quorum!.WitnessGranted => true,
+        _ => lastGrant > 0 && _quorum!.GrantNumber - lastGrant <= 1,
     };
 
     /// <summary>The time after which every earlier lease has expired, under any configuration in which it was granted. Valid only in a primary view.</summary>
-    public TimeSpan ClearsAfter => ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(_verdict!.WaitsBy.LinkDown));   // not null in a primary view
+    public TimeSpan LeaseExpiryWait => ReplicationOptions.ExpiryWaitFor(ReplicationOptions.LeaseDurationFor(_quorum!.LongestLeases.LinkDown));   // not null in a primary view
 
-    private void BeginToClear(SortedSet<NodeId> carriers, NodeId newest)
+    private void StartLeaseExpiryWait(SortedSet<NodeId> continuing, NodeId newest)
     {
-        _speakers.Clear();
-        var isCarried = carriers.Count > 0;
-        NodeId[] begin = [.. _reports.Keys.Where(node => !isCarried || WasElsewhere(node, carriers))];
-        _speakers.UnionWith(carriers.Where(node => _reports[node].Report.Speaks));
-        _speakers.UnionWith(begin);
-        if (begin.Contains(_options.Self)) _clearAt = (IsInherited(_lastGrant) && !GaveApartFrom(newest) ? _lastToken : _quorateSince) + ClearsAfter;
-        _countsFromWord = _options.ServesOtherMachines && !AreOthersAccountedFor;
-        IsClear = begin.Length == 0 && _reports[carriers.Min].Report.WasClear;
-        _silent.Clear();
-        _silent.UnionWith(_speakers);
-        _hasSaidParted = false;
-        _isSpeaker = _speakers.Contains(_options.Self);
-        _hasSaidClear = IsClear || !_isSpeaker;   // no confirmation is needed from this node
+        _awaitingExpiry.Clear();
+        var hasContinuing = continuing.Count > 0;
+        NodeId[] startingWait = [.. _reports.Keys.Where(node => !hasContinuing || MayHaveBeenQuorateAlone(node, continuing))];
+        _awaitingExpiry.UnionWith(continuing.Where(node => _reports[node].Report.MustConfirmExpiry));
+        _awaitingExpiry.UnionWith(startingWait);
+        if (startingWait.Contains(_options.Self)) _confirmExpiryAt = (IsQuorumContinuous(_lastGrant) && !WasInOtherPrimaryView(newest) ? _lastTokenAt : _quorateSince) + LeaseExpiryWait;
+        _waitsAfterConfirmedDown = _options.ServesRemoteClients && !AreOthersAccountedFor;
+        EarlierLeasesExpired = startingWait.Length == 0 && _reports[continuing.Min].Report.EarlierLeasesExpired;
+        _awaitingAnyConfirmation.Clear();
+        _awaitingAnyConfirmation.UnionWith(_awaitingExpiry);
+        _hasSentPartition = false;
+        _mustConfirmExpiry = _awaitingExpiry.Contains(_options.Self);
+        _hasSentExpiry = EarlierLeasesExpired || !_mustConfirmExpiry;   // no confirmation is needed from this node
     }
 
     /// <summary>Returns true if this node comes from a different primary view than the member whose state is adopted, so that state lacks this node's grants.</summary>
-    private bool GaveApartFrom(NodeId newest) => _verdict!.RulesNumber > 0 && _reports[_options.Self].Report.From is var from && from != default && from != _reports[newest].Report.From;   // not null in a primary view
+    private bool WasInOtherPrimaryView(NodeId newest) => _quorum!.ProtocolVersion > 0 && _reports[_options.Self].Report.PreviousRing is var from && from != default && from != _reports[newest].Report.PreviousRing;   // not null in a primary view
 
     /// <summary>Returns true if a node that joins the continuing members must confirm lease expiry. It must if it can be quorate alone under the current or previous voting configuration, because it may have held leases until now and lost track of them in a restart.</summary>
-    private bool WasElsewhere(NodeId node, SortedSet<NodeId> carriers) => _verdict!.RulesNumber > 0 && !carriers.Contains(node) && (_verdict.QuorateAlone.Contains(node) || _reports[node].Report.Speaks);   // not null in a primary view
+    private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) => _quorum!.ProtocolVersion > 0 && !continuing.Contains(node) && (_quorum.QuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);   // not null in a primary view
 
     /// <summary>True if every node that can be quorate alone is present or confirmed down, and no member renews a lease that the tables do not track.</summary>
     private bool AreOthersAccountedFor =>
-        !_verdict!.HasUnawareMember && _verdict.QuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null in a primary view
+        !_quorum!.HasUnawareMember && _quorum.QuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null in a primary view
 
-    private void SayClear(IReplicationEffects effects)
+    private void SendExpiryConfirmation(IReplicationEffects effects)
     {
-        (_hasSaidClear, _hasSaidParted) = (AreOthersAccountedFor, true);
-        effects.SubmitSafe(Begin(_hasSaidClear ? MessageKind.Clear : MessageKind.Parted).ToArray());
+        (_hasSentExpiry, _hasSentPartition) = (AreOthersAccountedFor, true);
+        effects.SubmitSafe(BeginMessage(_hasSentExpiry ? MessageKind.LeasesExpired : MessageKind.IndefinitePartition).ToArray());
     }
 
     /// <summary>True if expiry confirmations are ignored, which is the case in a transitional view under protocol version 0. Later versions apply them there, because members that delivered them in the regular view may already have started resources, and the table must reflect that.</summary>
-    private bool IsPassedOver => _isInTransition && _rules == 0;
+    private bool IgnoresConfirmations => _isInTransition && _protocolVersion == 0;
 
-    private bool OnParted(NodeId sender)
+    private bool OnPartitionConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IsPassedOver || IsClear || !_silent.Remove(sender) || _silent.Count > 0) return true;
+        if (!IsPrimary || IgnoresConfirmations || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender) || _awaitingAnyConfirmation.Count > 0) return true;
         NextStep();
-        _hasChanged |= _rules > 0 && _small.Count > 0;
-        foreach (var table in _tables) table.Parted(Place);
+        _hasChanged |= _protocolVersion > 0 && _small.Count > 0;
+        foreach (var table in _tables) table.OnIndefinitePartition(Position);
         return true;
     }
 
-    private bool OnClear(NodeId sender)
+    private bool OnExpiryConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IsPassedOver || IsClear) return true;
-        _silent.Remove(sender);
-        _speakers.Remove(sender);
-        if (_speakers.Count > 0) return true;
-        (IsClear, _isBlank) = (true, false);
+        if (!IsPrimary || IgnoresConfirmations || EarlierLeasesExpired) return true;
+        _awaitingAnyConfirmation.Remove(sender);
+        _awaitingExpiry.Remove(sender);
+        if (_awaitingExpiry.Count > 0) return true;
+        (EarlierLeasesExpired, _isProvisional) = (true, false);
         NextStep();
-        _hasChanged |= _rules > 0 && _small.Count > 0;
-        foreach (var table in _tables) table.Cleared(Place);
+        _hasChanged |= _protocolVersion > 0 && _small.Count > 0;
+        foreach (var table in _tables) table.OnEarlierLeasesExpired(Position);
         return true;
     }
 }

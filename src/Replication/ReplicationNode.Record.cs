@@ -8,9 +8,9 @@ namespace Membership.Replication;
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly Queue<(ulong Number, Place Place)> _done = new();   // applied operations that may not be on disk yet
+    private readonly Queue<(ulong Number, LogPosition Position)> _unacknowledged = new();   // applied operations that may not be on disk yet
     private byte[][] _recorded = [];
-    private uint _recordedRules;
+    private uint _recordedVersion;
     private TableRecord? _writing;
     private bool _hasNewEra;     // a new era began within the view because the step counter was exhausted
     private bool _hasChanged;
@@ -22,44 +22,44 @@ public sealed partial class ReplicationNode
     /// <summary>Reports that a record from <see cref="IReplicationEffects.Persist"/> is durable.</summary>
     public void OnPersisted(TableRecord record, IReplicationEffects effects)
     {
-        if (record.Place == _writing?.Place && record.Rules == _writing.Rules) _writing = null;
-        Settle(effects);
+        if (record.Position == _writing?.Position && record.ProtocolVersion == _writing.ProtocolVersion) _writing = null;
+        EndInput(effects);
     }
 
     /// <summary>Persists changed state and acknowledges the operations that are durable. Called at the end of each input.</summary>
-    public void Settle(IReplicationEffects effects)
+    public void EndInput(IReplicationEffects effects)
     {
         if (_hasNewEra) effects.EraBegan(_highestEra);
         _hasNewEra = false;
-        if (_hasChanged) Record(effects);
-        while (_writing is null && _done.TryDequeue(out var done)) effects.OperationDone(done.Number, done.Place);
+        if (_hasChanged) PersistIfChanged(effects);
+        while (_writing is null && _unacknowledged.TryDequeue(out var done)) effects.OperationDone(done.Number, done.Position);
     }
 
-    private void Record(IReplicationEffects effects)
+    private void PersistIfChanged(IReplicationEffects effects)
     {
         _hasChanged = false;
-        byte[][] state = [.. _small.Select(table => Written(table.WriteDurable))];
-        if (_rules == _recordedRules && state.Length == _recorded.Length && state.Zip(_recorded).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second))) return;
-        (_recorded, _recordedRules, _writing) = (state, _rules, new TableRecord(Place, state) { Rules = _rules });
+        byte[][] state = [.. _small.Select(table => Serialize(table.WriteDurable))];
+        if (_protocolVersion == _recordedVersion && state.Length == _recorded.Length && state.Zip(_recorded).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second))) return;
+        (_recorded, _recordedVersion, _writing) = (state, _protocolVersion, new TableRecord(Position, state) { ProtocolVersion = _protocolVersion });
         effects.Persist(_writing);
     }
 
-    private void TakeUp(TableRecord record)
+    private void RestoreRecord(TableRecord record)
     {
         if (record.Tables.Count != _small.Count) return;   // written by a release with different tables
         for (var table = 0; table < _small.Count; table++)
         {
-            var reader = new StateReader(record.Tables[table]) { Rules = record.Rules };
+            var reader = new StateReader(record.Tables[table]) { ProtocolVersion = record.ProtocolVersion };
             _small[table].ReadDurable(ref reader);
         }
 
-        GoBy(record.Rules);
-        (Place, _highestEra, _recorded, _recordedRules, _isFromRecord) = (record.Place, record.Place.Era, [.. record.Tables], record.Rules, true);
+        SetProtocolVersion(record.ProtocolVersion);
+        (Position, _highestEra, _recorded, _recordedVersion, _isFromRecord) = (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
     }
 
-    private byte[] Written(Action<StateWriter> write)
+    private byte[] Serialize(Action<StateWriter> write)
     {
-        var writer = new StateWriter { Rules = _rules };
+        var writer = new StateWriter { ProtocolVersion = _protocolVersion };
         write(writer);
         return writer.ToArray();
     }

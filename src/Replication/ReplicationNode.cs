@@ -13,161 +13,161 @@ namespace Membership.Replication;
 public sealed partial class ReplicationNode
 {
     private readonly ReplicationOptions _options;
-    private readonly ulong _boot;
+    private readonly ulong _incarnation;
     private readonly IReadOnlyList<IReplicatedTable> _tables;
     private readonly IReadOnlyList<ISmallTable> _small;
     private readonly ILargeTable? _large;
-    private readonly Queue<Operation> _own = new();
-    private SortedDictionary<NodeId, (ulong Boot, ulong Number)> _applied = [];
-    private uint _rules;   // the protocol version that the local tables use
+    private readonly Queue<PendingOperation> _pending = new();
+    private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> _applied = [];
+    private uint _protocolVersion;   // the protocol version that the local tables use
     private ulong _lastNumber;
     private View? _view;
-    private QuorumState? _verdict;
-    private bool _isDecided;   // quorum has synchronised this view, so quorum gained later is not inherited from the previous view
+    private QuorumState? _quorum;
+    private bool _isQuorumSynchronized;   // quorum has synchronised this view, so quorum gained later is not inherited from the previous view
     private bool _isInTransition;
-    private Place _heard;   // the last position reached in a primary view before its transitional view or loss of quorum
+    private LogPosition _announcedPosition;   // the last position reached in a primary view before its transitional view or loss of quorum
 
     /// <summary>A local operation that is not yet known to be committed.</summary>
-    private readonly record struct Operation(ulong Number, byte Table, byte[] Payload, uint Rules, bool ReportsDone);
+    private readonly record struct PendingOperation(ulong Number, byte Table, byte[] Payload, uint ProtocolVersion, bool ReportsDone);
 
     /// <param name="options">The replication settings.</param>
-    /// <param name="boot">The short id of this incarnation.</param>
+    /// <param name="incarnation">The short id of this incarnation.</param>
     /// <param name="tables">The tables, which must be the same and in the same order on all nodes. A large table must be the only table.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
-    public ReplicationNode(ReplicationOptions options, ulong boot, IReadOnlyList<IReplicatedTable> tables, TableRecord? record)
+    public ReplicationNode(ReplicationOptions options, ulong incarnation, IReadOnlyList<IReplicatedTable> tables, TableRecord? record)
     {
-        (_options, _boot, _tables, _small, _large) = (options, boot, tables, [.. tables.OfType<ISmallTable>()], tables.OfType<ILargeTable>().SingleOrDefault());
-        if (record is not null) TakeUp(record);
+        (_options, _incarnation, _tables, _small, _large) = (options, incarnation, tables, [.. tables.OfType<ISmallTable>()], tables.OfType<ILargeTable>().SingleOrDefault());
+        if (record is not null) RestoreRecord(record);
     }
 
     /// <summary>True if this node is in a primary view and its tables are synchronised with all members.</summary>
     public bool IsPrimary { get; private set; }
 
     /// <summary>True if all earlier leases have expired, so no node outside the primary view holds anything.</summary>
-    public bool IsClear { get; private set; }
+    public bool EarlierLeasesExpired { get; private set; }
 
     /// <summary>The current log position of the tables.</summary>
-    public Place Place { get; private set; }
+    public LogPosition Position { get; private set; }
 
     /// <summary>The local time at which this node's lease expires. A holder that stops by this time has stopped before any other node may take over.</summary>
-    public Instant HoldsUntil { get; private set; }
+    public Instant LeaseExpiresAt { get; private set; }
 
     /// <summary>The number of malformed messages that were dropped.</summary>
     public long Malformed { get; private set; }
 
     /// <summary>The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a release without these tables.</summary>
-    public IReadOnlyList<NodeId> Awaited => _isExchanging && _hasReported ? [.. Missing] : [];
+    public IReadOnlyList<NodeId> AwaitedMembers => _isExchanging && _hasReported ? [.. MissingReporters] : [];
 
     /// <summary>The number up to which all local operations are finished: they were applied to the current state or to a state that has since been discarded.</summary>
-    public ulong LastDone => _own.TryPeek(out var next) ? next.Number - 1 : _lastNumber;
+    public ulong LastDone => _pending.TryPeek(out var next) ? next.Number - 1 : _lastNumber;
 
     /// <summary>The number that <see cref="Submit"/> will assign to the next accepted operation.</summary>
     public ulong NextNumber => _lastNumber + 1;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => _hasSaidClear || !IsInPrimaryView || (_hasSaidParted && !AreOthersAccountedFor) ? Instant.Never : _clearAt;
+    public Instant NextDeadline => _hasSentExpiry || !IsInPrimaryView || (_hasSentPartition && !AreOthersAccountedFor) ? Instant.Never : _confirmExpiryAt;
 
     /// <summary>Returns true if a resource or lock replication message is a state exchange report.</summary>
     public static bool IsReport(ReadOnlySpan<byte> message) =>
-        (MessageKind)(message[0] % ReplicationOptions.ResourceKinds) is MessageKind.Report or MessageKind.Numbered;
+        (MessageKind)(message[0] % ReplicationOptions.ResourceKinds) is MessageKind.Report or MessageKind.VersionedOffset;
 
     /// <summary>Records the startup time. A previous incarnation may have renewed a lease until this instant.</summary>
     public void Start(Instant now) => _started = now;
 
     /// <summary>Submits an operation that all members apply at the same log position, and resends it until it is applied. Returns its number, or 0 if too many operations are in flight.</summary>
     /// <remarks>If <paramref name="reportsDone"/> is false, <see cref="IReplicationEffects.OperationDone"/> is not called, so acknowledgements do not accumulate behind a hung disk.</remarks>
-    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, WhoWaits whoWaits = WhoWaits.Anybody, bool reportsDone = true)
+    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, LatencyHint latencyHint = LatencyHint.AnyMemberWaits, bool reportsDone = true)
     {
-        if (_own.Count >= _options.OperationsMax) return 0;
-        var own = new Operation(++_lastNumber, (byte)table, operation.ToArray(), _rules, reportsDone);
-        _own.Enqueue(own);
-        if (IsInPrimaryView && !_isInTransition) Send(own, whoWaits, effects);
+        if (_pending.Count >= _options.OperationsMax) return 0;
+        var pending = new PendingOperation(++_lastNumber, (byte)table, operation.ToArray(), _protocolVersion, reportsDone);
+        _pending.Enqueue(pending);
+        if (IsInPrimaryView && !_isInTransition) Send(pending, latencyHint, effects);
         else ReportOnce(effects);
-        return own.Number;
+        return pending.Number;
     }
 
     /// <summary>Cancels a pending operation so that it is not resent in a later view. If it has already been sent in the current view, it may still be applied there.</summary>
     public void Withdraw(ulong number)
     {
-        for (var left = _own.Count; left > 0; left--)
+        for (var left = _pending.Count; left > 0; left--)
         {
-            var own = _own.Dequeue();
-            if (own.Number != number) _own.Enqueue(own);
+            var pending = _pending.Dequeue();
+            if (pending.Number != number) _pending.Enqueue(pending);
         }
     }
 
     /// <summary>Handles a view in total order, after the quorum layer has processed it.</summary>
     /// <param name="now">The current time.</param>
     /// <param name="view">The regular or transitional view.</param>
-    /// <param name="verdict">The quorum state for the view.</param>
+    /// <param name="quorum">The quorum state for the view.</param>
     /// <param name="lastToken">The last time this node handled a token of any other ring, whether or not that ring was installed.</param>
     /// <param name="effects">The receiver of the resulting effects.</param>
-    public void OnView(Instant now, View view, QuorumState verdict, Instant lastToken, IReplicationEffects effects)
+    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken, IReplicationEffects effects)
     {
         if (view.Transitional)
         {
-            if (!_isInTransition) NoteHeard();
+            if (!_isInTransition) RecordAnnouncedPosition();
             _isInTransition = true;
             foreach (var table in _tables) table.Suspend();
             return;
         }
 
         _isInTransition = false;
-        (_verdict, _isDecided) = (verdict, !verdict.IsSynchronizing);
-        (_lastToken, _quorateSince) = (lastToken > _started ? lastToken : _started, now);
-        _gain = Gain.None;
-        BeginExchange(view, isGained: false, effects);
-        Renew(effects);
+        (_quorum, _isQuorumSynchronized) = (quorum, !quorum.IsSynchronizing);
+        (_lastTokenAt, _quorateSince) = (lastToken > _started ? lastToken : _started, now);
+        _quorumGain = QuorumGain.None;
+        BeginExchange(view, gainedQuorum: false, effects);
+        RenewLease(effects);
     }
 
     /// <summary>Handles a quorum state change. A state for a view that has not been delivered yet is evaluated when that view arrives.</summary>
-    public void OnVerdict(Instant now, QuorumState verdict, IReplicationEffects effects)
+    public void OnQuorumState(Instant now, QuorumState quorum, IReplicationEffects effects)
     {
-        var isNew = _verdict is { IsQuorate: false } && verdict.IsQuorate;
-        var isGained = _isDecided && isNew;
-        var isByWitness = verdict.WitnessGranted && _verdict is { WitnessGranted: false };
-        _verdict = verdict;
-        if (_view is null || verdict.View?.Id != _view.Id || _isInTransition) return;
-        _isDecided |= !verdict.IsSynchronizing;
-        if (isNew) _quorateSince = now;
-        if (isGained) _gain = isByWitness ? Gain.ByWitness : Gain.Other;
-        if (IsInPrimaryView && !verdict.IsQuorate)
+        var becameQuorate = _quorum is { IsQuorate: false } && quorum.IsQuorate;
+        var gainedQuorum = _isQuorumSynchronized && becameQuorate;
+        var isByWitness = quorum.WitnessGranted && _quorum is { WitnessGranted: false };
+        _quorum = quorum;
+        if (_view is null || quorum.View?.Id != _view.Id || _isInTransition) return;
+        _isQuorumSynchronized |= !quorum.IsSynchronizing;
+        if (becameQuorate) _quorateSince = now;
+        if (gainedQuorum) _quorumGain = isByWitness ? QuorumGain.ByWitness : QuorumGain.Other;
+        if (IsInPrimaryView && !quorum.IsQuorate)
         {
-            NoteHeard();
+            RecordAnnouncedPosition();
             EndPrimary();
         }
-        else if (isGained && !_isExchanging) BeginExchange(_view, isGained: true, effects);
-        else EndExchange(now, effects);   // the exchange may have been waiting for a member now known to be outdated
-        if (IsInPrimaryView && verdict.RulesNumber != _rules)
+        else if (gainedQuorum && !_isExchanging) BeginExchange(_view, gainedQuorum: true, effects);
+        else TryCompleteExchange(now, effects);   // the exchange may have been waiting for a member now known to be outdated
+        if (IsInPrimaryView && quorum.ProtocolVersion != _protocolVersion)
         {
-            GoBy(verdict.RulesNumber);
-            SendOwnAnew(effects);
+            SetProtocolVersion(quorum.ProtocolVersion);
+            ResendPending(effects);
         }
 
         if (!IsInPrimaryView) return;
-        NoteGrant();
-        if (IsPrimary) foreach (var table in _tables) table.Judge(verdict);
+        RecordWitnessGrant();
+        if (IsPrimary) foreach (var table in _tables) table.OnQuorumState(quorum);
     }
 
     /// <summary>Handles a replication message in total order. Every member counts and drops the same malformed messages.</summary>
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload, IReplicationEffects effects)
     {
         var reader = new StateReader(payload);
-        var (kind, ring, round) = ReadHead(ref reader);
+        var (kind, ring, round) = ReadHeader(ref reader);
         if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _round) return;   // stale view or round; the sender resends it if it is still needed
-        if (reader.Rules > _options.KnowsRules) return;   // this node takes no part in replication until it is upgraded
-        if (kind == MessageKind.Report) Count(OnReport(now, delivery.Sender, delivery.SenderBoot, ref reader, effects));
-        else if (kind == MessageKind.Piece) Count(OnPiece(now, delivery.Sender, ref reader, effects));
-        else if (IsBehind) Postpone(delivery, payload);
-        else Take(kind, delivery.Sender, delivery.SenderBoot, ref reader);
+        if (reader.ProtocolVersion > _options.SupportedProtocolVersion) return;   // this node takes no part in replication until it is upgraded
+        if (kind == MessageKind.Report) CountIfMalformed(OnReport(now, delivery.Sender, delivery.SenderIncarnation, ref reader, effects));
+        else if (kind == MessageKind.SnapshotChunk) CountIfMalformed(OnChunk(now, delivery.Sender, ref reader, effects));
+        else if (IsReceivingSnapshot) Postpone(delivery, payload);
+        else ApplyMessage(kind, delivery.Sender, delivery.SenderIncarnation, ref reader);
     }
 
     /// <summary>Runs the lease expiry timer if it is due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, IReplicationEffects effects)
     {
         if (now < NextDeadline) return;
-        if (_countsFromWord && AreOthersAccountedFor) (_countsFromWord, _clearAt) = (false, now + ClearsAfter);
-        else SayClear(effects);
+        if (_waitsAfterConfirmedDown && AreOthersAccountedFor) (_waitsAfterConfirmedDown, _confirmExpiryAt) = (false, now + LeaseExpiryWait);
+        else SendExpiryConfirmation(effects);
     }
 
     private enum MessageKind : byte
@@ -179,123 +179,123 @@ public sealed partial class ReplicationNode
         Operation,
 
         /// <summary>The sender has waited long enough for all leases outside the view that it can account for to have expired.</summary>
-        Clear,
+        LeasesExpired,
 
         /// <summary>The sender has completed the lease expiry wait, but an absent node that can be quorate alone may still be running as its own partition.</summary>
-        Parted,
+        IndefinitePartition,
 
         /// <summary>A snapshot chunk of a large table, for the members that lack the state.</summary>
-        Piece,
+        SnapshotChunk,
 
         /// <summary>The offset added to the other kinds when the protocol version is above 0. The version number then follows the header. Releases that predate version numbers ignore these kinds.</summary>
-        Numbered,
+        VersionedOffset,
     }
 
     /// <summary>Applies a message that can change the tables: an operation or a lease expiry confirmation.</summary>
-    private void Take(MessageKind kind, NodeId sender, ulong boot, ref StateReader reader) => Count(kind switch
+    private void ApplyMessage(MessageKind kind, NodeId sender, ulong incarnation, ref StateReader reader) => CountIfMalformed(kind switch
     {
-        MessageKind.Operation => OnOperation(sender, boot, ref reader),
-        MessageKind.Clear => reader.IsComplete && OnClear(sender),
-        MessageKind.Parted => reader.IsComplete && OnParted(sender),
+        MessageKind.Operation => OnOperation(sender, incarnation, ref reader),
+        MessageKind.LeasesExpired => reader.IsComplete && OnExpiryConfirmation(sender),
+        MessageKind.IndefinitePartition => reader.IsComplete && OnPartitionConfirmation(sender),
         _ => false,
     });
 
-    private void Count(bool isUnderstood) => Malformed += isUnderstood ? 0 : 1;
+    private void CountIfMalformed(bool isWellFormed) => Malformed += isWellFormed ? 0 : 1;
 
-    private StateWriter Begin(MessageKind kind) => Begin(kind, _rules);
+    private StateWriter BeginMessage(MessageKind kind) => BeginMessage(kind, _protocolVersion);
 
-    private StateWriter Begin(MessageKind kind, uint rules)
+    private StateWriter BeginMessage(MessageKind kind, uint protocolVersion)
     {
-        var writer = new StateWriter { Rules = rules };
-        writer.Byte((byte)(_options.FirstKind + (byte)(rules > 0 ? kind + (byte)MessageKind.Numbered : kind)));
+        var writer = new StateWriter { ProtocolVersion = protocolVersion };
+        writer.Byte((byte)(_options.FirstKind + (byte)(protocolVersion > 0 ? kind + (byte)MessageKind.VersionedOffset : kind)));
         writer.Ring(_view!.Id.Ring);   // not null: called only within a view
         writer.UInt32(_round);
-        if (rules > 0) writer.UInt32(rules);
+        if (protocolVersion > 0) writer.UInt32(protocolVersion);
         return writer;
     }
 
-    private (MessageKind Kind, RingId Ring, uint Round) ReadHead(ref StateReader reader)
+    private (MessageKind Kind, RingId Ring, uint Round) ReadHeader(ref StateReader reader)
     {
         var kind = (MessageKind)(reader.Byte() - _options.FirstKind);
         var (ring, round) = (reader.Ring(), reader.UInt32());
-        if (kind < MessageKind.Numbered) return (kind, ring, round);
-        reader.Rules = reader.UInt32();
-        return ((MessageKind)(kind - MessageKind.Numbered), ring, round);
+        if (kind < MessageKind.VersionedOffset) return (kind, ring, round);
+        reader.ProtocolVersion = reader.UInt32();
+        return ((MessageKind)(kind - MessageKind.VersionedOffset), ring, round);
     }
 
     /// <summary>Switches all tables to a protocol version. Also called after their state has been replaced.</summary>
-    private void GoBy(uint rules)
+    private void SetProtocolVersion(uint protocolVersion)
     {
-        _rules = rules;
-        foreach (var table in _tables) table.GoBy(rules);
+        _protocolVersion = protocolVersion;
+        foreach (var table in _tables) table.SetProtocolVersion(protocolVersion);
     }
 
     /// <summary>Rewrites and resends the pending local operations after a change of view or protocol version.</summary>
-    private void SendOwnAnew(IReplicationEffects effects)
+    private void ResendPending(IReplicationEffects effects)
     {
-        for (var left = _own.Count; left > 0; left--)
+        for (var left = _pending.Count; left > 0; left--)
         {
-            var own = _own.Dequeue();
-            own = own with { Payload = _tables[own.Table].Rewrite(own.Payload, own.Rules), Rules = _rules };
-            _own.Enqueue(own);
-            Send(own, WhoWaits.Anybody, effects);
+            var pending = _pending.Dequeue();
+            pending = pending with { Payload = _tables[pending.Table].Rewrite(pending.Payload, pending.ProtocolVersion), ProtocolVersion = _protocolVersion };
+            _pending.Enqueue(pending);
+            Send(pending, LatencyHint.AnyMemberWaits, effects);
         }
     }
 
-    private void Send(in Operation own, WhoWaits whoWaits, IReplicationEffects effects)
+    private void Send(in PendingOperation pending, LatencyHint latencyHint, IReplicationEffects effects)
     {
-        var writer = Begin(MessageKind.Operation);
-        writer.UInt64(own.Number);
-        writer.Byte(own.Table);
-        writer.Blob(own.Payload);
-        effects.SubmitSafe(writer.ToArray(), whoWaits);
+        var writer = BeginMessage(MessageKind.Operation);
+        writer.UInt64(pending.Number);
+        writer.Byte(pending.Table);
+        writer.Blob(pending.Payload);
+        effects.SubmitSafe(writer.ToArray(), latencyHint);
     }
 
-    private bool OnOperation(NodeId sender, ulong boot, ref StateReader reader)
+    private bool OnOperation(NodeId sender, ulong incarnation, ref StateReader reader)
     {
         var (number, table) = (reader.UInt64(), reader.Byte());
         var payload = reader.Blob();
         if (!reader.IsComplete || table >= _tables.Count) return false;
-        if (reader.Rules != _rules) return true;   // the sender re-encodes and resends it
-        if (!IsPrimary || (_applied.TryGetValue(sender, out var last) && last.Boot == boot && number <= last.Number)) return true;
-        _applied[sender] = (boot, number);
+        if (reader.ProtocolVersion != _protocolVersion) return true;   // the sender re-encodes and resends it
+        if (!IsPrimary || (_applied.TryGetValue(sender, out var last) && last.Incarnation == incarnation && number <= last.Number)) return true;
+        _applied[sender] = (incarnation, number);
         NextStep();
-        _tables[table].Apply(Place, sender, payload);
+        _tables[table].Apply(Position, sender, payload);
         _hasChanged = _small.Count > 0;
 
         // An operation delivered in a transitional view may be missing from the next primary view's state, so it stays pending until that state exchange.
-        if (!_isInTransition) ForgetDone();
+        if (!_isInTransition) CompleteAppliedOperations();
         return true;
     }
 
     /// <summary>Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era before the step overflows.</summary>
     private void NextStep()
     {
-        var isLast = Place.Step >= (_rules > 0 ? _options.StepsMax : uint.MaxValue);
-        Place = isLast ? new Place(++_highestEra, 0) : Place with { Step = Place.Step + 1 };
+        var isLast = Position.Step >= (_protocolVersion > 0 ? _options.StepsMax : uint.MaxValue);
+        Position = isLast ? new LogPosition(++_highestEra, 0) : Position with { Step = Position.Step + 1 };
         _hasNewEra |= isLast;
     }
 
-    private void ForgetDone()
+    private void CompleteAppliedOperations()
     {
-        if (!_applied.TryGetValue(_options.Self, out var last) || last.Boot != _boot) return;
-        while (_own.TryPeek(out var own) && own.Number <= last.Number)
+        if (!_applied.TryGetValue(_options.Self, out var last) || last.Incarnation != _incarnation) return;
+        while (_pending.TryPeek(out var pending) && pending.Number <= last.Number)
         {
-            _own.Dequeue();
-            if (own.ReportsDone) _done.Enqueue((own.Number, Place));
+            _pending.Dequeue();
+            if (pending.ReportsDone) _unacknowledged.Enqueue((pending.Number, Position));
         }
     }
 
-    private void NoteHeard()
+    private void RecordAnnouncedPosition()
     {
-        if (IsPrimary) _heard = Place;
+        if (IsPrimary) _announcedPosition = Position;
     }
 
     private void EndPrimary()
     {
-        EndPieces();
+        EndSnapshotTransfer();
         if (!IsPrimary) return;
-        IsPrimary = IsClear = false;
+        IsPrimary = EarlierLeasesExpired = false;
         foreach (var table in _tables) table.EndView();
     }
 }

@@ -16,16 +16,16 @@ public sealed record ReplicationOptions
     public const byte LockKinds = 32;
 
     /// <summary>True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.</summary>
-    public bool ServesOtherMachines { get; init; }
+    public bool ServesRemoteClients { get; init; }
 
     /// <summary>The first message kind (first byte) used for these tables.</summary>
     public byte FirstKind { get; init; } = ResourceKinds;
 
     /// <summary>The highest protocol version that this node supports. It cannot read messages encoded for later versions.</summary>
-    public uint KnowsRules { get; init; } = QuorumOptions.NewestRules;
+    public uint SupportedProtocolVersion { get; init; } = QuorumOptions.NewestRules;
 
     /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
-    public int PieceBytes { get; init; }
+    public int SnapshotChunkBytes { get; init; }
 
     /// <summary>The maximum number of local operations in flight.</summary>
     public int OperationsMax { get; init; } = 65536;
@@ -34,13 +34,13 @@ public sealed record ReplicationOptions
     public ulong StepsMax { get; init; } = (1 << 22) - 1;
 
     /// <summary>Returns how long a node waits before confirming that other nodes' leases have expired: the lease duration plus a margin for clock drift.</summary>
-    public static TimeSpan ClearAfter(TimeSpan lease) => lease + (lease / QuorumOptions.ClockMargin);
+    public static TimeSpan ExpiryWaitFor(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
 
     /// <summary>Returns the lease duration for a ring that declares a silent node dead after <paramref name="linkDown"/>. The token stops for about that long after a failure, and a healthy node's lease must outlast the pause.</summary>
-    public static TimeSpan LeaseOf(TimeSpan linkDown)
+    public static TimeSpan LeaseDurationFor(TimeSpan linkDown)
     {
-        var least = linkDown + TimeSpan.FromMilliseconds(100);
+        var minimum = linkDown + TimeSpan.FromMilliseconds(100);
         var usual = linkDown * 1.5;
-        return usual > least ? usual : least;
+        return usual > minimum ? usual : minimum;
     }
 }

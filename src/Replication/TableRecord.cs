@@ -3,20 +3,20 @@ using Membership.Quorum;
 namespace Membership.Replication;
 
 /// <summary>The on-disk record of the table state that must survive a full cluster restart.</summary>
-/// <param name="Place">The log position of the recorded state.</param>
+/// <param name="Position">The log position of the recorded state.</param>
 /// <param name="Tables">The output of <see cref="ISmallTable.WriteDurable"/> for each table.</param>
-public sealed record TableRecord(Place Place, IReadOnlyList<byte[]> Tables)
+public sealed record TableRecord(LogPosition Position, IReadOnlyList<byte[]> Tables)
 {
     /// <summary>The protocol version in which the tables are encoded. A release that predates version numbers cannot read a record with a version above 0.</summary>
-    public uint Rules { get; init; }
+    public uint ProtocolVersion { get; init; }
 
     public byte[] Encode()
     {
         var writer = new StateWriter();
-        writer.UInt64(Place.Era);
-        writer.UInt64(Place.Step);
+        writer.UInt64(Position.Era);
+        writer.UInt64(Position.Step);
         writer.Blobs(Tables);
-        if (Rules > 0) writer.UInt32(Rules);
+        if (ProtocolVersion > 0) writer.UInt32(ProtocolVersion);
         return writer.ToArray();
     }
 
@@ -24,9 +24,9 @@ public sealed record TableRecord(Place Place, IReadOnlyList<byte[]> Tables)
     public static TableRecord? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var record = new TableRecord(new Place(reader.UInt64(), reader.UInt64()), reader.Blobs());
+        var record = new TableRecord(new LogPosition(reader.UInt64(), reader.UInt64()), reader.Blobs());
         if (reader.IsComplete) return record;
-        record = record with { Rules = reader.UInt32() };
-        return reader.IsComplete && record.Rules > 0 ? record : null;
+        record = record with { ProtocolVersion = reader.UInt32() };
+        return reader.IsComplete && record.ProtocolVersion > 0 ? record : null;
     }
 }

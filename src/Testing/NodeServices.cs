@@ -10,7 +10,7 @@ internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
     public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
         // An in-memory write completes synchronously, so it need not be awaited.
-        var session = new TestSession(node, happened => _ = responseStream.WriteAsync(new GroupResponse { Events = { happened } }));
+        var session = new TestSession(node, groupEvent => _ = responseStream.WriteAsync(new GroupResponse { Events = { groupEvent } }));
         try
         {
             while (await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
@@ -39,7 +39,7 @@ internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
     }
 
     private static Group Describe(string name, IReadOnlyList<Cpg.GroupMember> members) =>
-        new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(ProtoGroups.Member) } };
+        new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(ProtoGroups.ToProtoMember) } };
 }
 
 /// <summary>The in-memory quorum service of one test node, equivalent to the daemon's.</summary>
@@ -50,10 +50,10 @@ internal sealed class NodeQuorum(TestNode node) : QuorumService.QuorumServiceBas
 
     public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
     {
-        string boot = node.BootText;
-        await responseStream.WriteAsync(new WatchQuorumResponse { Boot = boot }).ConfigureAwait(false);
-        await node.Verdicts.FollowAsync(
-            request.AfterRevision, request.Boot, boot, quorum => responseStream.WriteAsync(new WatchQuorumResponse { Quorum = quorum.Clone() }), context.CancellationToken).ConfigureAwait(false);
+        string incarnation = node.IncarnationText;
+        await responseStream.WriteAsync(new WatchQuorumResponse { Boot = incarnation }).ConfigureAwait(false);
+        await node.QuorumStates.FollowAsync(
+            request.AfterRevision, request.Boot, incarnation, quorum => responseStream.WriteAsync(new WatchQuorumResponse { Quorum = quorum.Clone() }), context.CancellationToken).ConfigureAwait(false);
     }
 }
 
@@ -69,16 +69,16 @@ internal sealed class NodeMembership(TestNode node) : MembershipService.Membersh
             {
                 Cluster = "test",
                 Node = node.Id.Value,
-                NodeName = Convert.Name(node.Id),
+                NodeName = ProtoConverter.Name(node.Id),
                 View = node.Views.Last?.Clone(),
                 Quorate = quorum.IsQuorate,
                 Votes = quorum.Votes,
                 VotesNeeded = quorum.Needed,
                 VotesExpected = quorum.Expected,
-                QuorumReason = Convert.Reason(quorum),
+                QuorumReason = ProtoConverter.Reason(quorum),
                 RingState = node.Core.State.ToString().ToLowerInvariant(),
                 Profile = "lan",
-                Boot = node.BootText,
+                Boot = node.IncarnationText,
                 TNs = node.World.Now.Nanoseconds,
             });
         }
@@ -86,9 +86,9 @@ internal sealed class NodeMembership(TestNode node) : MembershipService.Membersh
 
     public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
     {
-        string boot = node.BootText;
-        await responseStream.WriteAsync(new WatchViewsResponse { Boot = boot }).ConfigureAwait(false);
+        string incarnation = node.IncarnationText;
+        await responseStream.WriteAsync(new WatchViewsResponse { Boot = incarnation }).ConfigureAwait(false);
         await node.Views.FollowAsync(
-            request.AfterRevision, request.Boot, boot, view => responseStream.WriteAsync(new WatchViewsResponse { View = view.Clone() }), context.CancellationToken).ConfigureAwait(false);
+            request.AfterRevision, request.Boot, incarnation, view => responseStream.WriteAsync(new WatchViewsResponse { View = view.Clone() }), context.CancellationToken).ConfigureAwait(false);
     }
 }

@@ -23,7 +23,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     private readonly VirtualWorld _world = new();
     private readonly List<MembershipClient> _clients = [];
-    private readonly Dictionary<int, MembershipClient> _clientOf = [];
+    private readonly Dictionary<int, MembershipClient> _sharedClients = [];
     private readonly int _seed;
 
     private TestCluster(int nodes, int seed)
@@ -66,7 +66,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         lock (_world.Gate)
         {
-            if (!_clientOf.TryGetValue(node, out var client)) _clientOf[node] = client = NewClient(node);
+            if (!_sharedClients.TryGetValue(node, out var client)) _sharedClients[node] = client = NewClient(node);
             return client;
         }
     }
@@ -83,7 +83,7 @@ public sealed class TestCluster : IAsyncDisposable
         };
         lock (_world.Gate)
         {
-            var client = MembershipClient.Create(options, () => new Random(_seed), CallsTo(node));
+            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node));
             _clients.Add(client);
             return client;
         }
@@ -92,13 +92,13 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Gets the members of a node's current view. Empty before its first view and while the node is not running.</summary>
     public IReadOnlyList<int> Members(int node)
     {
-        lock (_world.Gate) return Node(node).Members;
+        lock (_world.Gate) return GetNode(node).Members;
     }
 
     /// <summary>Returns whether a node has quorum. False while the node is not running.</summary>
     public bool IsQuorate(int node)
     {
-        lock (_world.Gate) return Node(node) is { IsUp: true } running && running.Core.Quorum.IsQuorate;
+        lock (_world.Gate) return GetNode(node) is { IsUp: true } running && running.Core.Quorum.IsQuorate;
     }
 
     /// <summary>Partitions the network so that nodes can communicate only within their own list. Unlisted nodes are isolated. Replaces all earlier network faults.</summary>
@@ -111,7 +111,7 @@ public sealed class TestCluster : IAsyncDisposable
             {
                 foreach (int to in Nodes)
                 {
-                    if (from != to && !sides.Any(side => side.Contains(from) && side.Contains(to))) _world.Cut(from - 1, to - 1);
+                    if (from != to && !sides.Any(side => side.Contains(from) && side.Contains(to))) _world.Block(from - 1, to - 1);
                 }
             }
         }
@@ -120,7 +120,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Drops all packets from one node to another. The opposite direction is not affected.</summary>
     public void CutOneWay(int from, int to)
     {
-        lock (_world.Gate) _world.Cut(Node(from).Id.Value - 1, Node(to).Id.Value - 1);
+        lock (_world.Gate) _world.Block(GetNode(from).Id.Value - 1, GetNode(to).Id.Value - 1);
     }
 
     /// <summary>Removes all partitions and one-way faults, so that all nodes can communicate again.</summary>
@@ -132,31 +132,31 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Crashes a node. Its clients lose their connections, and the other nodes detect the crash. Virtual time does not advance.</summary>
     public void Crash(int node)
     {
-        lock (_world.Gate) Running(node).Crash();
+        lock (_world.Gate) GetRunningNode(node).Crash();
     }
 
     /// <summary>Shuts a node down gracefully, advancing virtual time as far as needed.</summary>
     public void Stop(int node)
     {
-        lock (_world.Gate) Running(node).Leave();
+        lock (_world.Gate) GetRunningNode(node).Leave();
     }
 
     /// <summary>Restarts a stopped or crashed node with its persisted state. It rejoins as virtual time advances.</summary>
     public void Start(int node)
     {
-        lock (_world.Gate) Node(node).Start();
+        lock (_world.Gate) GetNode(node).Start();
     }
 
     /// <summary>Advances virtual time. Clients that lose their locks in that time have been notified when the task completes.</summary>
     public Task AdvanceAsync(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
-        return MoveAsync(() => _world.Run(by));
+        return AdvanceTimeAsync(() => _world.Run(by));
     }
 
     /// <summary>Advances virtual time until a condition is true.</summary>
     /// <exception cref="TimeoutException">The condition is still false after the given virtual time.</exception>
-    public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => MoveAsync(() =>
+    public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => AdvanceTimeAsync(() =>
     {
         if (!_world.RunUntil(condition, within)) throw new TimeoutException($"The condition does not hold after {within} of virtual time. {Describe()}");
     });
@@ -178,46 +178,46 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Returns a call invoker for a node's services, which also allows calls that the SDK does not make.</summary>
-    internal InMemoryCalls CallsTo(int node)
+    internal InMemoryCallInvoker CreateCallInvoker(int node)
     {
-        var called = Node(node);
-        return new InMemoryCalls(() => called.IsUp ? called.Life : new CancellationToken(true), binder =>
+        var target = GetNode(node);
+        return new InMemoryCallInvoker(() => target.IsUp ? target.Stopped : new CancellationToken(true), binder =>
         {
-            V1.GroupService.BindService(binder, new NodeGroups(called));
-            V1.QuorumService.BindService(binder, new NodeQuorum(called));
-            V1.MembershipService.BindService(binder, new NodeMembership(called));
-            V1.LockService.BindService(binder, new NodeLocks(called));
+            V1.GroupService.BindService(binder, new NodeGroups(target));
+            V1.QuorumService.BindService(binder, new NodeQuorum(target));
+            V1.MembershipService.BindService(binder, new NodeMembership(target));
+            V1.LockService.BindService(binder, new NodeLocks(target));
         });
     }
 
-    private async Task MoveAsync(Action move)
+    private async Task AdvanceTimeAsync(Action advance)
     {
-        List<Task> farewells = [];
+        List<Task> lossNotifications = [];
         await Task.Run(() =>
         {
             lock (_world.Gate)
             {
-                move();
-                farewells.AddRange(_world.Farewells);
-                _world.Farewells.Clear();
+                advance();
+                lossNotifications.AddRange(_world.PendingLossNotifications);
+                _world.PendingLossNotifications.Clear();
             }
         }).ConfigureAwait(false);
-        await Task.WhenAll(farewells).ConfigureAwait(false);
+        await Task.WhenAll(lossNotifications).ConfigureAwait(false);
     }
 
-    private bool IsSettled() => _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => Reaches(node, other))]));
+    private bool IsSettled() => _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => CanReach(node, other))]));
 
-    private bool Reaches(TestNode node, int other)
+    private bool CanReach(TestNode node, int other)
     {
         int from = node.Id.Value - 1;
         int to = other - 1;
-        return from == to || (_world.Nodes[to].IsUp && !_world.IsCut(from, to) && !_world.IsCut(to, from));
+        return from == to || (_world.Nodes[to].IsUp && !_world.IsBlocked(from, to) && !_world.IsBlocked(to, from));
     }
 
-    private TestNode Node(int node) =>
+    private TestNode GetNode(int node) =>
         node >= 1 && node <= _world.Nodes.Count ? _world.Nodes[node - 1] : throw new ArgumentOutOfRangeException(nameof(node), node, $"nodes are numbered 1 to {_world.Nodes.Count}");
 
-    private TestNode Running(int node) => Node(node) is { IsUp: true } running ? running : throw new InvalidOperationException($"node {node} is not running");
+    private TestNode GetRunningNode(int node) => GetNode(node) is { IsUp: true } running ? running : throw new InvalidOperationException($"node {node} is not running");
 
     private string Describe() => string.Join("; ", _world.Nodes.Select(node => $"node {node.Id}: {(node.IsUp ? $"{node.Core.State}, view of {string.Join(',', node.Members)}" : "not running")}"));
 }

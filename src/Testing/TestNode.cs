@@ -16,16 +16,16 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     private const ulong ReservationBlock = 1024;
 
     private readonly SortedDictionary<uint, TestSession> _sessions = [];
-    private readonly SortedDictionary<uint, TestLocks> _locks = [];
+    private readonly SortedDictionary<uint, TestLockSession> _locks = [];
     private readonly Dictionary<ulong, PendingReceipt> _receipts = [];
     private MembershipNode? _core;
     private QuorumRecord? _disk;
     private TableRecord? _tables;
     private Proto.View? _lastRegular;
     private ulong _reserved;
-    private ulong _boot;
+    private ulong _incarnation;
     private uint _lastSession;
-    private CancellationTokenSource _life = new();
+    private CancellationTokenSource _lifetime = new();
 
     public NodeId Id => table[position];
 
@@ -34,13 +34,13 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     public bool IsUp => _core is not null;
 
     /// <summary>Canceled when this incarnation of the node stops.</summary>
-    public CancellationToken Life => _life.Token;
+    public CancellationToken Stopped => _lifetime.Token;
 
-    public string BootText => _boot.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
+    public string IncarnationText => _incarnation.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
 
-    public Feed<Proto.View> Views { get; private set; } = new();
+    public RevisionLog<Proto.View> Views { get; private set; } = new();
 
-    public Feed<Proto.Quorum> Verdicts { get; private set; } = new();
+    public RevisionLog<Proto.Quorum> QuorumStates { get; private set; } = new();
 
     public Instant NextDeadline => _core?.NextDeadline ?? Instant.Never;
 
@@ -55,9 +55,9 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     public void Start()
     {
         if (IsUp) throw new InvalidOperationException($"node {Id} is already running");
-        _life = new CancellationTokenSource();
-        _boot++;
-        (Views, Verdicts, _lastRegular) = (new Feed<Proto.View>(), new Feed<Proto.Quorum>(), null);
+        _lifetime = new CancellationTokenSource();
+        _incarnation++;
+        (Views, QuorumStates, _lastRegular) = (new RevisionLog<Proto.View>(), new RevisionLog<Proto.Quorum>(), null);
         var links = new LinkOptions
         {
             ClusterName = "test",
@@ -70,10 +70,10 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         var quorum = new QuorumOptions { Self = Id, Voters = [.. table.Nodes(table.All).Select(node => new Voter(node, 1))] };
         var from = _reserved;
         _reserved += 2 * ReservationBlock;
-        var boot = new BootId((ulong)seed, ((ulong)Id.Value << 32) | _boot);
+        var boot = new IncarnationId((ulong)seed, ((ulong)Id.Value << 32) | _incarnation);
         _core = new MembershipNode(
-            new NodeStart(links, totem, quorum, _disk, new CpgOptions { Self = Id }, boot, from, _reserved, seed + position + (int)_boot) { Tables = _tables }, new AesGcmSuite());
-        _boot = boot.Short;
+            new NodeStartOptions(links, totem, quorum, _disk, new CpgOptions { Self = Id }, boot, from, _reserved, seed + position + (int)_incarnation) { Tables = _tables }, new AesGcmSuite());
+        _incarnation = boot.Short;
         GroupPosition = 0;
         _core.Start(world.Now, this);
     }
@@ -83,8 +83,8 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     {
         lock (world.Gate)
         {
-            var quorum = Verdicts.Last?.Clone() ?? new Proto.Quorum { Reason = "not started" };
-            if (_core?.Quorum.Lease is { } lease && quorum.Quorate) Convert.AddTimes(quorum, lease, world.Now);
+            var quorum = QuorumStates.Last?.Clone() ?? new Proto.Quorum { Reason = "not started" };
+            if (_core?.Quorum.Lease is { } lease && quorum.Quorate) ProtoConverter.AddLeaseTimes(quorum, lease, world.Now);
             return quorum;
         }
     }
@@ -92,10 +92,10 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     /// <summary>Simulates a crash. The other nodes detect it through its closed tripwire connections.</summary>
     public void Crash()
     {
-        End("stopped");
+        Shutdown("stopped");
         foreach (var other in world.Nodes)
         {
-            if (other.IsUp && !world.IsCut(position, other.Position)) other.Core.OnHint(world.Now, Id, LinkHint.TripwireClosed, other);
+            if (other.IsUp && !world.IsBlocked(position, other.Position)) other.Core.OnHint(world.Now, Id, LinkHint.TripwireClosed, other);
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     {
         Core.Leave(world.Now, this);
         world.RunUntil(() => !IsUp, TimeSpan.FromSeconds(20));
-        if (IsUp) End("left");
+        if (IsUp) Shutdown("left");
     }
 
     public void OnDatagram(int from, LinkId link, byte[] datagram)
@@ -129,12 +129,12 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         world.Run(TimeSpan.FromMilliseconds(5));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
-    public void Open(TestLocks locks)
+    public void Open(TestLockSession locks)
     {
         if (_core is { } core) _locks.Add(locks.Number = core.OpenLocks(world.Now, this), locks);
     }
 
-    public void Close(TestLocks locks)
+    public void Close(TestLockSession locks)
     {
         if (!_locks.Remove(locks.Number) || _core is not { } core) return;
         core.CloseLocks(world.Now, locks.Number, this);
@@ -144,18 +144,18 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     /// <summary>The position in this incarnation's event stream, which all groups share.</summary>
     public ulong GroupPosition { get; private set; }
 
-    public void Expect(ulong counter, PendingReceipt receipt) => _receipts.Add(counter, receipt);
+    public void ExpectReceipt(ulong counter, PendingReceipt receipt) => _receipts.Add(counter, receipt);
 
     /// <summary>Stops the node if it is still running, without notifying the other nodes.</summary>
     public void Dispose()
     {
-        if (IsUp) End("stopped");
-        _life.Dispose();
+        if (IsUp) Shutdown("stopped");
+        _lifetime.Dispose();
     }
 
     private int Position => position;
 
-    private void End(string why)
+    private void Shutdown(string why)
     {
         _core?.Dispose();
         _core = null;
@@ -163,16 +163,16 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         _locks.Clear();
         foreach (var receipt in _receipts.Values) receipt.Fail($"node {Id} has {why}");
         _receipts.Clear();
-        _life.Cancel();
+        _lifetime.Cancel();
     }
 
     /// <summary>Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.</summary>
-    private void WhenWritten(Action<MembershipNode> tell)
+    private void WhenWritten(Action<MembershipNode> onWritten)
     {
         var core = Core;
-        world.After(TimeSpan.Zero, () =>
+        world.Schedule(TimeSpan.Zero, () =>
         {
-            if (_core == core) tell(core);
+            if (_core == core) onWritten(core);
         });
     }
 
@@ -183,20 +183,20 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         foreach (int to in targets)
         {
             for (int at = 0; at < datagrams.Length; at += segmentBytes)
-                world.Carry(position, to, link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
+                world.Transmit(position, to, link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
         }
     }
 
     void INodeObserver.InstallView(View view)
     {
-        Views.Add(revision => Convert.View(view, revision, world.Now));
+        Views.Add(revision => ProtoConverter.View(view, revision, world.Now));
         if (!view.Transitional) _lastRegular = Views.Last;
     }
 
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         var view = _lastRegular is { } last && last.Id == state.View?.Id.ToString() ? last.Clone() : null;
-        Verdicts.Add(revision => Convert.Quorum(state, view, revision, world.Now));
+        QuorumStates.Add(revision => ProtoConverter.Quorum(state, view, revision, world.Now));
     }
 
     void INodeEffects.PersistQuorum(QuorumRecord record)
@@ -222,13 +222,13 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         GroupPosition++;
         var bytes = Google.Protobuf.ByteString.CopyFrom(payload);
         foreach (var session in _sessions.Values) session.OnMessage(message, bytes);
-        bool isOwn = message.Order.Sender == Id && message.Order.SenderBoot == _boot;
+        bool isOwn = message.Order.Sender == Id && message.Order.SenderIncarnation == _incarnation;
         if (isOwn && _receipts.Remove(message.Order.Counter, out var receipt)) receipt.Deliver(message.Order, world.Now);
     }
 
-    void INodeObserver.LockNews(in LockNews news)
+    void INodeObserver.OnLockEvent(in LockEvent lockEvent)
     {
-        if (_locks.TryGetValue(news.Session.Number, out var locks)) locks.Tell(news);
+        if (_locks.TryGetValue(lockEvent.Session.Number, out var locks)) locks.Notify(lockEvent);
     }
 
     void INodeObserver.GroupDropped(ulong counter)
@@ -236,7 +236,7 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         if (_receipts.Remove(counter, out var receipt)) receipt.Fail("never delivered: the sender had left the group");
     }
 
-    void INodeObserver.Failed(ulong counter)
+    void INodeObserver.MessageFailed(ulong counter)
     {
         if (_receipts.Remove(counter, out var receipt)) receipt.Fail("not sent: this node is leaving the cluster");
     }
@@ -258,5 +258,5 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     }
 
     // Deferred, because the core must not be disposed while it is running.
-    void INodeEffects.Left() => world.After(TimeSpan.Zero, () => End("left"));
+    void INodeEffects.Left() => world.Schedule(TimeSpan.Zero, () => Shutdown("left"));
 }

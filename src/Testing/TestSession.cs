@@ -14,7 +14,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     private static readonly TimeSpan OrderLimit = TimeSpan.FromSeconds(30);
 
     /// <summary>The virtual time to advance after each request, enough for this node's deliveries to reach all nodes of a healthy ring.</summary>
-    private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PropagationDelay = TimeSpan.FromMilliseconds(5);
 
     private const ulong MessageBytesMax = 16 << 20;
     private readonly List<Membership> _memberships = [];
@@ -26,7 +26,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     public void Handle(Proto.GroupRequest request)
     {
         HandleOne(request);
-        if (request.RequestCase is not Proto.GroupRequest.RequestOneofCase.Credit) node.World.Run(Aftermath);
+        if (request.RequestCase is not Proto.GroupRequest.RequestOneofCase.Credit) node.World.Run(PropagationDelay);
     }
 
     private void HandleOne(Proto.GroupRequest request)
@@ -45,11 +45,11 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     {
         foreach (var membership in _memberships.Where(own => own.Group == change.Group).ToList())
         {
-            if (change.Joined.Any(IsSelf)) membership.IsIn = true;
-            if (!membership.IsIn) continue;
-            var told = ProtoGroups.Change(change);
-            (told.Handle, told.Group) = (membership.Handle, change.Group);
-            Write(new Proto.GroupEvent { Membership = told });
+            if (change.Joined.Any(IsSelf)) membership.IsJoined = true;
+            if (!membership.IsJoined) continue;
+            var membershipEvent = ProtoGroups.ToProtoMembership(change);
+            (membershipEvent.Handle, membershipEvent.Group) = (membership.Handle, change.Group);
+            Write(new Proto.GroupEvent { Membership = membershipEvent });
             if (change.Left.Any(IsSelf)) _memberships.Remove(membership);
         }
     }
@@ -58,13 +58,13 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     {
         foreach (var membership in _memberships)
         {
-            if (!membership.IsIn || membership.Group != message.Group || (membership.WithoutOwn && IsSelf(message.Sender))) continue;
+            if (!membership.IsJoined || membership.Group != message.Group || (membership.WithoutOwn && IsSelf(message.Sender))) continue;
             Write(new Proto.GroupEvent
             {
                 Message = new Proto.GroupMessage
                 {
                     Handle = membership.Handle,
-                    Sender = ProtoGroups.Member(message.Sender),
+                    Sender = ProtoGroups.ToProtoMember(message.Sender),
                     Counter = message.Order.Counter,
                     Level = message.Order.Level == DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed,
                     Payload = payload,
@@ -82,15 +82,15 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
     {
         node.Open(this);
         var self = new Proto.GroupMember { Node = node.Id.Value, Pid = Number, Session = Number };
-        write(new Proto.GroupEvent { Opened = new Proto.SessionOpened { Self = self, Boot = node.BootText, MessageBytesMax = MessageBytesMax } });
+        write(new Proto.GroupEvent { Opened = new Proto.SessionOpened { Self = self, Boot = node.IncarnationText, MessageBytesMax = MessageBytesMax } });
     }
 
     private void Join(Proto.JoinGroup join)
     {
         // Validate in the same order as the daemon.
-        if (GroupName.Check(join.Group) is { } why) Refuse(join.Handle, GroupRefusal.BadName, why);
-        else if (_memberships.Find(own => own.Handle == join.Handle) is { } other) Refuse(join.Handle, GroupRefusal.HandleInUse, GroupRefusal.HandleSentence(join.Handle, other.Group));
-        else if (_memberships.Count >= GroupRefusal.SessionGroupsMax) Refuse(join.Handle, GroupRefusal.GroupsLimit, GroupRefusal.GroupsLimitSentence);
+        if (GroupName.Check(join.Group) is { } why) Reject(join.Handle, GroupRejection.BadName, why);
+        else if (_memberships.Find(own => own.Handle == join.Handle) is { } other) Reject(join.Handle, GroupRejection.HandleInUse, GroupRejection.HandleInUseMessage(join.Handle, other.Group));
+        else if (_memberships.Count >= GroupRejection.SessionGroupsMax) Reject(join.Handle, GroupRejection.GroupsLimit, GroupRejection.GroupsLimitMessage);
         else JoinNew(join);
     }
 
@@ -102,11 +102,11 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
         if (result.Status != GroupStatus.Accepted)
         {
             _memberships.Remove(membership);
-            Refuse(join.Handle, result.Status);
+            Reject(join.Handle, result.Status);
             return;
         }
         membership.Slot = result.Slot;
-        node.World.RunUntil(() => membership.IsIn || !node.IsUp, OrderLimit);
+        node.World.RunUntil(() => membership.IsJoined || !node.IsUp, OrderLimit);
     }
 
     private void Leave(Proto.LeaveGroup leave)
@@ -114,7 +114,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
         var membership = _memberships.Find(own => own.Handle == leave.Handle);
         var status = membership is null ? GroupStatus.NotJoined : node.Core.LeaveGroup(node.World.Now, membership.Slot, node);
         if (status == GroupStatus.Accepted) node.World.RunUntil(() => !_memberships.Exists(own => own == membership) || !node.IsUp, OrderLimit);
-        else Refuse(leave.Handle, status);
+        else Reject(leave.Handle, status);
     }
 
     private void Send(Proto.SendToGroup send)
@@ -126,13 +126,13 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
             var receipt = new PendingReceipt();
             _sent.Enqueue(receipt);
             var result = SendOne(slot, payload, level);
-            if (result.Status == GroupStatus.Accepted) node.Expect(result.Counter, receipt);
-            else receipt.Fail($"{GroupRefusal.Sentence(result.Status)} The message was not sent.");
+            if (result.Status == GroupStatus.Accepted) node.ExpectReceipt(result.Counter, receipt);
+            else receipt.Fail($"{GroupRejection.Message(result.Status)} The message was not sent.");
         }
         if (node.IsUp) node.Core.OnSubmitted(node.World.Now, node);
         node.World.RunUntil(() => _sent.All(sent => sent.IsDone) || !node.IsUp, OrderLimit);
         WriteReceipts();
-        if (slot == 0) Refuse(send.Handle, GroupStatus.NotJoined);
+        if (slot == 0) Reject(send.Handle, GroupStatus.NotJoined);
     }
 
     private SendResult SendOne(uint slot, ByteString payload, DeliveryLevel level)
@@ -154,16 +154,16 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
         if (receipts.Receipts.Count > 0) write(new Proto.GroupEvent { Receipts = receipts });
     }
 
-    private void Refuse(uint handle, GroupStatus status) => Refuse(handle, GroupRefusal.Word(status), GroupRefusal.Sentence(status));
+    private void Reject(uint handle, GroupStatus status) => Reject(handle, GroupRejection.ErrorCode(status), GroupRejection.Message(status));
 
-    private void Refuse(uint handle, string reason, string message) =>
+    private void Reject(uint handle, string reason, string message) =>
         write(new Proto.GroupEvent { Refused = new Proto.GroupRefused { Handle = handle, Reason = reason, Message = message } });
 
-    private void Write(Proto.GroupEvent happened)
+    private void Write(Proto.GroupEvent groupEvent)
     {
-        happened.Position = node.GroupPosition;
-        happened.TNs = node.World.Now.Nanoseconds;
-        write(happened);
+        groupEvent.Position = node.GroupPosition;
+        groupEvent.TNs = node.World.Now.Nanoseconds;
+        write(groupEvent);
     }
 
     private bool IsSelf(GroupMember member) => member.Node == node.Id && member.Session == Number;
@@ -178,7 +178,7 @@ internal sealed class TestSession(TestNode node, Action<Proto.GroupEvent> write)
 
         public uint Slot { get; set; }
 
-        public bool IsIn { get; set; }
+        public bool IsJoined { get; set; }
     }
 }
 

@@ -31,7 +31,7 @@ internal abstract class VirtualTime<TNode, TEvent>(Instant start = default) wher
     /// <summary>The scheduled events that have not run yet, in no particular order.</summary>
     protected IEnumerable<TEvent> Pending => _events.UnorderedItems.Select(static pending => pending.Element);
 
-    public void After(TimeSpan delay, TEvent what) => _events.Enqueue(what, ((Now + delay).Nanoseconds, _order++));
+    public void Schedule(TimeSpan delay, TEvent scheduledEvent) => _events.Enqueue(scheduledEvent, ((Now + delay).Nanoseconds, _order++));
 
     /// <summary>Advances virtual time by the given duration.</summary>
     public void Run(TimeSpan time)
@@ -65,10 +65,10 @@ internal abstract class VirtualTime<TNode, TEvent>(Instant start = default) wher
             return false;
         }
         if (next > Now) Now = next;
-        if (due is null) Happen(_events.Dequeue());
+        if (due is null) RunEvent(_events.Dequeue());
         else due.OnTick();
         return true;
     }
 
-    protected abstract void Happen(TEvent what);
+    protected abstract void RunEvent(TEvent scheduledEvent);
 }

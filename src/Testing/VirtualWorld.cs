@@ -7,31 +7,31 @@ namespace Membership.Testing;
 internal sealed class VirtualWorld : VirtualTime<TestNode, Action>
 {
     /// <summary>The one-way network latency between two nodes.</summary>
-    private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(50);
+    private static readonly TimeSpan NetworkLatency = TimeSpan.FromMicroseconds(50);
 
-    private readonly HashSet<(int From, int To)> _cuts = [];
+    private readonly HashSet<(int From, int To)> _blockedRoutes = [];
 
     public Lock Gate { get; } = new();
 
     /// <summary>One task for each client that lost its locks. It completes when the client has been notified.</summary>
-    public List<Task> Farewells { get; } = [];
+    public List<Task> PendingLossNotifications { get; } = [];
 
-    public bool IsCut(int from, int to) => _cuts.Contains((from, to));
+    public bool IsBlocked(int from, int to) => _blockedRoutes.Contains((from, to));
 
-    public void Heal() => _cuts.Clear();
+    public void Heal() => _blockedRoutes.Clear();
 
-    public void Cut(int from, int to) => _cuts.Add((from, to));
+    public void Block(int from, int to) => _blockedRoutes.Add((from, to));
 
     /// <summary>Delivers a packet after the network delay, unless the route is blocked when it is sent or when it arrives.</summary>
-    public void Carry(int from, int to, LinkId link, ReadOnlySpan<byte> datagram)
+    public void Transmit(int from, int to, LinkId link, ReadOnlySpan<byte> datagram)
     {
-        if (IsCut(from, to)) return;
+        if (IsBlocked(from, to)) return;
         byte[] bytes = datagram.ToArray();
-        After(Hop, () =>
+        Schedule(NetworkLatency, () =>
         {
-            if (!IsCut(from, to)) Nodes[to].OnDatagram(from, link, bytes);
+            if (!IsBlocked(from, to)) Nodes[to].OnDatagram(from, link, bytes);
         });
     }
 
-    protected override void Happen(Action what) => what();
+    protected override void RunEvent(Action scheduledEvent) => scheduledEvent();
 }

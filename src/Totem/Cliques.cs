@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Totem;
 
 /// <summary>A symmetric matrix, indexed by node table position, of the node pairs that have two-way contact.</summary>
-internal sealed class HearingMatrix
+internal sealed class ConnectivityMatrix
 {
     private readonly ulong[] _rows = new ulong[NodeTable.Max];
 
@@ -37,12 +37,12 @@ internal sealed class Cliques
     }
 
     /// <summary>Partitions <paramref name="nodes"/> and returns the membership that contains <paramref name="self"/>.</summary>
-    public NodeSet Of(int self, NodeSet nodes, HearingMatrix matrix)
+    public NodeSet MembershipOf(int self, NodeSet nodes, ConnectivityMatrix matrix)
     {
         var rest = nodes.With(self);
         while (true)
         {
-            var best = Best(rest, matrix);
+            var best = FindBestClique(rest, matrix);
             if (best.Contains(self)) return best;
             rest -= best;
         }
@@ -59,11 +59,11 @@ internal sealed class Cliques
     /// <summary>Returns true if <paramref name="candidate"/> has more votes than <paramref name="current"/>, or equal votes and more nodes.</summary>
     public bool IsStronger(NodeSet candidate, NodeSet current)
     {
-        var (mine, theirs) = (Votes(candidate), Votes(current));
-        return mine > theirs || (mine == theirs && candidate.Count > current.Count);
+        var (candidateVotes, currentVotes) = (Votes(candidate), Votes(current));
+        return candidateVotes > currentVotes || (candidateVotes == currentVotes && candidate.Count > current.Count);
     }
 
-    private NodeSet Best(NodeSet nodes, HearingMatrix matrix)
+    private NodeSet FindBestClique(NodeSet nodes, ConnectivityMatrix matrix)
     {
         _best = NodeSet.Empty;
         _bestVotes = 0;
@@ -73,9 +73,9 @@ internal sealed class Cliques
     }
 
     // The Bron-Kerbosch algorithm with pivoting, which visits each maximal clique once.
-    private void Extend(NodeSet clique, NodeSet candidates, NodeSet done, HearingMatrix matrix)
+    private void Extend(NodeSet clique, NodeSet candidates, NodeSet excluded, ConnectivityMatrix matrix)
     {
-        if (candidates.IsEmpty && done.IsEmpty)
+        if (candidates.IsEmpty && excluded.IsEmpty)
         {
             Consider(clique);
             return;
@@ -87,29 +87,29 @@ internal sealed class Cliques
             return;
         }
 
-        var pivot = Pivot(candidates | done, candidates, matrix);
+        var pivot = Pivot(candidates | excluded, candidates, matrix);
         foreach (var node in candidates - matrix.Neighbours(pivot).Without(pivot))
         {
-            var near = matrix.Neighbours(node).Without(node);
-            Extend(clique.With(node), candidates & near, done & near, matrix);
+            var adjacent = matrix.Neighbours(node).Without(node);
+            Extend(clique.With(node), candidates & adjacent, excluded & adjacent, matrix);
             candidates = candidates.Without(node);
-            done = done.With(node);
+            excluded = excluded.With(node);
         }
     }
 
-    private static int Pivot(NodeSet from, NodeSet candidates, HearingMatrix matrix)
+    private static int Pivot(NodeSet from, NodeSet candidates, ConnectivityMatrix matrix)
     {
         var (best, most) = (from.First, -1);
         foreach (var node in from)
         {
-            var near = (matrix.Neighbours(node) & candidates).Count;
-            if (near > most) (best, most) = (node, near);
+            var adjacent = (matrix.Neighbours(node) & candidates).Count;
+            if (adjacent > most) (best, most) = (node, adjacent);
         }
 
         return best;
     }
 
-    private static NodeSet Greedy(NodeSet clique, NodeSet candidates, HearingMatrix matrix)
+    private static NodeSet Greedy(NodeSet clique, NodeSet candidates, ConnectivityMatrix matrix)
     {
         foreach (var node in candidates)
         {

@@ -3,16 +3,16 @@ using Membership.Links;
 namespace Membership.Totem;
 
 /// <summary>The old-ring state that one member of a forming ring writes into the commit token.</summary>
-/// <param name="Old">The last ring that the member installed, or <see cref="RingId.None"/> if there is none.</param>
+/// <param name="OldRing">The last ring that the member installed, or <see cref="RingId.None"/> if there is none.</param>
 /// <param name="Aru">The sequence number up to which the member has received all old-ring frames.</param>
 /// <param name="High">The highest old-ring sequence number that the member has received.</param>
 /// <param name="Delivered">The sequence number up to which the member delivered old-ring frames in the regular view.</param>
-/// <param name="Owed">The nodes whose old-ring messages the member must deliver because it completed an earlier recovery with them (I28).</param>
+/// <param name="Obligations">The nodes whose old-ring messages the member must deliver because it completed an earlier recovery with them (I28).</param>
 /// <param name="HeldOut">The nodes that the member currently excludes from memberships.</param>
-internal readonly record struct OldRingState(RingId Old, Seq Aru, Seq High, Seq Delivered, NodeSet Owed, NodeSet HeldOut)
+internal readonly record struct OldRingState(RingId OldRing, Seq Aru, Seq High, Seq Delivered, NodeSet Obligations, NodeSet HeldOut)
 {
-    /// <summary>The nodes of <see cref="Owed"/> that are missing from this node's table, or null if there are none. They are forwarded because other members from the same old ring need them.</summary>
-    public NodeId[]? OwedStrangers { get; init; }
+    /// <summary>The nodes of <see cref="Obligations"/> that are missing from this node's table, or null if there are none. They are forwarded because other members from the same old ring need them.</summary>
+    public NodeId[]? UnknownObligations { get; init; }
 }
 
 /// <summary>The commit token, which circulates twice around a forming ring: first to collect each member's state, then to distribute it (TOCS'95, "Membership Protocol").</summary>
@@ -21,7 +21,7 @@ internal sealed class CommitToken(NodeTable nodes)
     /// <summary>The maximum size of a commit token in bytes.</summary>
     public const int BytesMax = 64 + (NodeTable.Max * 2) + (NodeTable.Max * 88);
 
-    private readonly ulong[] _boots = new ulong[NodeTable.Max];
+    private readonly ulong[] _incarnations = new ulong[NodeTable.Max];
     private readonly uint[] _epochs = new uint[NodeTable.Max];
     private readonly NodeSet[] _hears = new NodeSet[NodeTable.Max];
     private readonly OldRingState[] _states = new OldRingState[NodeTable.Max];
@@ -40,7 +40,7 @@ internal sealed class CommitToken(NodeTable nodes)
     /// <summary>True once every member has written its old-ring state.</summary>
     public bool IsFilled => Visits >= Members.Count;
 
-    public ulong Boot(int position) => _boots[position];
+    public ulong Incarnation(int position) => _incarnations[position];
 
     /// <summary>Returns the gather epoch in which the member agreed to this membership.</summary>
     public uint Epoch(int position) => _epochs[position];
@@ -60,10 +60,10 @@ internal sealed class CommitToken(NodeTable nodes)
         Array.Clear(_states);
     }
 
-    public void AddMember(int position, ulong boot, uint epoch, NodeSet hears)
+    public void AddMember(int position, ulong incarnation, uint epoch, NodeSet hears)
     {
         Members = Members.With(position);
-        _boots[position] = boot;
+        _incarnations[position] = incarnation;
         _epochs[position] = epoch;
         _hears[position] = hears;
     }
@@ -74,20 +74,20 @@ internal sealed class CommitToken(NodeTable nodes)
         writer.Byte((byte)PacketKind.CommitToken);
         writer.Ring(Ring);
         writer.UInt16(Visits);
-        var strangers = Strangers();
-        JoinMessage.WriteTable(ref writer, nodes, strangers);
+        var unknownNodes = CollectUnknownNodes();
+        JoinMessage.WriteTable(ref writer, nodes, unknownNodes);
         writer.UInt64(Members.Bits);
         foreach (var position in Members)
         {
             var state = _states[position];
-            writer.UInt64(_boots[position]);
+            writer.UInt64(_incarnations[position]);
             writer.UInt32(_epochs[position]);
             writer.UInt64(_hears[position].Bits);
-            writer.Ring(state.Old);
+            writer.Ring(state.OldRing);
             writer.UInt64(state.Aru.Value);
             writer.UInt64(state.High.Value);
             writer.UInt64(state.Delivered.Value);
-            writer.UInt64(state.Owed.Bits | StrangerBits(state, strangers));
+            writer.UInt64(state.Obligations.Bits | UnknownNodeBits(state, unknownNodes));
             writer.UInt64(state.HeldOut.Bits);
         }
 
@@ -95,26 +95,26 @@ internal sealed class CommitToken(NodeTable nodes)
     }
 
     // Collects the obligated nodes that are missing from the local table, as many as fit in a table of maximum size.
-    private NodeId[] Strangers()
+    private NodeId[] CollectUnknownNodes()
     {
-        var strangers = new List<NodeId>();
+        var unknownNodes = new List<NodeId>();
         foreach (var position in Members)
         {
-            foreach (var stranger in _states[position].OwedStrangers ?? [])
+            foreach (var unknownNode in _states[position].UnknownObligations ?? [])
             {
-                if (!strangers.Contains(stranger) && nodes.Count + strangers.Count < NodeTable.Max) strangers.Add(stranger);
+                if (!unknownNodes.Contains(unknownNode) && nodes.Count + unknownNodes.Count < NodeTable.Max) unknownNodes.Add(unknownNode);
             }
         }
 
-        return [.. strangers];
+        return [.. unknownNodes];
     }
 
-    private ulong StrangerBits(in OldRingState state, NodeId[] strangers)
+    private ulong UnknownNodeBits(in OldRingState state, NodeId[] unknownNodes)
     {
         var bits = 0UL;
-        foreach (var stranger in state.OwedStrangers ?? [])
+        foreach (var unknownNode in state.UnknownObligations ?? [])
         {
-            var index = Array.IndexOf(strangers, stranger);
+            var index = Array.IndexOf(unknownNodes, unknownNode);
             if (index >= 0) bits |= 1UL << (nodes.Count + index);
         }
 
@@ -133,11 +133,11 @@ internal sealed class CommitToken(NodeTable nodes)
         Members = NodeSet.Empty;
         foreach (var index in members)
         {
-            if (index >= map.Count || !map.TryPosition(index, out var position)) return false;
+            if (index >= map.Count || !map.TryGetPosition(index, out var position)) return false;
             AddMember(position, reader.UInt64(), reader.UInt32(), map.Translate(reader.UInt64()));
-            var (old, aru, high, delivered, owed) = (reader.Ring(), new Seq(reader.UInt64()), new Seq(reader.UInt64()), new Seq(reader.UInt64()), reader.UInt64());
-            var strangers = map.Strangers(owed);
-            _states[position] = new OldRingState(old, aru, high, delivered, map.Translate(owed), map.Translate(reader.UInt64())) { OwedStrangers = strangers.Length == 0 ? null : strangers };
+            var (old, aru, high, delivered, obligations) = (reader.Ring(), new Seq(reader.UInt64()), new Seq(reader.UInt64()), new Seq(reader.UInt64()), reader.UInt64());
+            var unknownNodes = map.UnknownNodes(obligations);
+            _states[position] = new OldRingState(old, aru, high, delivered, map.Translate(obligations), map.Translate(reader.UInt64())) { UnknownObligations = unknownNodes.Length == 0 ? null : unknownNodes };
             if (_states[position].Aru > _states[position].High || _states[position].Delivered > _states[position].High) return false;
         }
 

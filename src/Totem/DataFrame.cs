@@ -13,7 +13,7 @@ internal readonly ref struct DataFrame
     public const int HeaderBytes = 38;
 
     /// <summary>The maximum size of a piece's header in bytes.</summary>
-    public const int PieceBytesMax = 10;
+    public const int PieceHeaderBytesMax = 10;
 
     /// <summary>Marks a frame that contains the end of a safe message. Such a frame is delivered only once all members have received it.</summary>
     public const byte SafeFlag = 1;
@@ -76,7 +76,7 @@ internal readonly ref struct DataFrame
     }
 
     /// <summary>Wraps a frame without validation. Use this only for frames that were validated when they were stored.</summary>
-    public static DataFrame Trusted(ReadOnlySpan<byte> bytes) => new(bytes);
+    public static DataFrame FromValidated(ReadOnlySpan<byte> bytes) => new(bytes);
 
     /// <summary>Writes the header; pieces follow at <see cref="HeaderBytes"/>.</summary>
     public static void WriteHeader(Span<byte> buffer, byte flags, NodeId sender, RingId ring, Seq seq, ulong firstCounter)
@@ -141,10 +141,10 @@ internal ref struct PieceReader(ReadOnlySpan<byte> body)
         var isFirst = (flags & Piece.FirstFlag) != 0;
         var isWhole = (flags & WholeFlags) == WholeFlags;
         var header = isWhole ? 4 : isFirst ? 10 : 6;
-        if (rest.Length < header || (flags & ~(WholeFlags | Piece.SafeFlag)) != 0) return Refuse();
+        if (rest.Length < header || (flags & ~(WholeFlags | Piece.SafeFlag)) != 0) return Fail();
         var length = BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]);
         var fragment = isWhole ? (ushort)0 : BinaryPrimitives.ReadUInt16LittleEndian(rest[4..]);
-        if (rest.Length - header < length || (fragment == 0) != isFirst) return Refuse();
+        if (rest.Length - header < length || (fragment == 0) != isFirst) return Fail();
         var total = isFirst && !isWhole ? BinaryPrimitives.ReadUInt32LittleEndian(rest[6..]) : 0;
         piece = new Piece(flags, rest[1], fragment, total, rest.Slice(header, length));
         _rest = rest[(header + length)..];
@@ -152,7 +152,7 @@ internal ref struct PieceReader(ReadOnlySpan<byte> body)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool Refuse()
+    private bool Fail()
     {
         IsMalformed = true;
         return false;

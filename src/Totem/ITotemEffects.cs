@@ -36,46 +36,46 @@ public interface ITotemEffects
     void Suspect();
 
     /// <summary>Reports a diagnostic event for logs and traces.</summary>
-    void Fact(TotemFact fact);
+    void LogEvent(TotemLogEvent totemEvent);
 
     /// <summary>Reports that the node has left the ring, so the host may stop it.</summary>
     void Left();
 }
 
 /// <summary>A diagnostic event of the ring protocol, for logs and traces.</summary>
-public abstract record TotemFact
+public abstract record TotemLogEvent
 {
-    private TotemFact()
+    private TotemLogEvent()
     {
     }
 
     /// <summary>The protocol moved from one state to another.</summary>
-    public sealed record StateChanged(TotemState From, TotemState To, RingId Ring) : TotemFact;
+    public sealed record StateChanged(TotemState From, TotemState To, RingId Ring) : TotemLogEvent;
 
     /// <summary>The node entered the Gather state. <c>Peer</c> is the node that caused it, if any.</summary>
-    public sealed record Gathering(GatherReason Reason, NodeId? Peer, RingId Ring, TimeSpan SinceToken) : TotemFact;
+    public sealed record Gathering(GatherReason Reason, NodeId? Peer, RingId Ring, TimeSpan SinceToken) : TotemLogEvent;
 
     /// <summary>All proposed members reached consensus, and the representative is sending the commit token.</summary>
-    public sealed record Consensus(RingId Ring, NodeSet Members) : TotemFact;
+    public sealed record Consensus(RingId Ring, NodeSet Members) : TotemLogEvent;
 
     /// <summary>This node accepted a commit token. <c>Proposal</c> is the membership that it computed itself.</summary>
-    public sealed record Committing(RingId Ring, NodeSet Members, NodeSet Proposal) : TotemFact;
+    public sealed record Committing(RingId Ring, NodeSet Members, NodeSet Proposal) : TotemLogEvent;
 
     /// <summary>This node rejected a commit token because it computed a different membership.</summary>
-    public sealed record CommitRefused(RingId Ring, NodeSet Proposed, NodeSet Mine) : TotemFact;
+    public sealed record CommitRefused(RingId Ring, NodeSet Proposed, NodeSet LocalProposal) : TotemLogEvent;
 
     /// <summary>This node queued old-ring frames for retransmission during recovery.</summary>
-    public sealed record Recovering(RingId Ring, RingId Old, int Frames) : TotemFact;
+    public sealed record Recovering(RingId Ring, RingId OldRing, int Frames) : TotemLogEvent;
 
     /// <summary>A flapping node is excluded from the ring until it has been stable for the given time.</summary>
-    public sealed record HeldOut(NodeId Peer, TimeSpan For) : TotemFact;
+    public sealed record HeldOut(NodeId Peer, TimeSpan Duration) : TotemLogEvent;
 
     /// <summary>This node stalled: it was not scheduled for the given time.</summary>
-    public sealed record Stalled(TimeSpan For, bool Rejoins) : TotemFact;
+    public sealed record Stalled(TimeSpan Duration, bool Rejoins) : TotemLogEvent;
 
     /// <summary>An authenticated packet from a peer was malformed and was dropped.</summary>
-    public sealed record Malformed(NodeId Peer, string What) : TotemFact;
+    public sealed record Malformed(NodeId Peer, string Description) : TotemLogEvent;
 
     /// <summary>A member persistently fails to receive frames that the others have, so the ring excludes it.</summary>
-    public sealed record FailedToReceive(NodeId Peer, Seq Aru) : TotemFact;
+    public sealed record FailedToReceive(NodeId Peer, Seq Aru) : TotemLogEvent;
 }

@@ -41,20 +41,20 @@ public readonly record struct RingId(NodeId Representative, ulong Sequence, ulon
 }
 
 /// <summary>The id of a view. A regular view is identified by its ring, and a transitional view by the new ring and the old ring.</summary>
-public readonly record struct ViewId(RingId Ring, RingId Old)
+public readonly record struct ViewId(RingId Ring, RingId OldRing)
 {
     /// <summary>True for a transitional view.</summary>
-    public bool IsTransitional => Old != RingId.None;
+    public bool IsTransitional => OldRing != RingId.None;
 
     /// <summary>Creates the id of a ring's regular view.</summary>
     public static ViewId Regular(RingId ring) => new(ring, RingId.None);
 
     /// <summary>Formats a regular view as its ring id and a transitional view as <c>t:NEW/OLD</c>.</summary>
-    public override string ToString() => IsTransitional ? $"t:{Ring}/{Old}" : Ring.ToString();
+    public override string ToString() => IsTransitional ? $"t:{Ring}/{OldRing}" : Ring.ToString();
 }
 
 /// <summary>A member of a view, identified by its node id and the incarnation of its daemon.</summary>
-public readonly record struct ViewMember(NodeId Node, ulong Boot);
+public readonly record struct ViewMember(NodeId Node, ulong Incarnation);
 
 /// <summary>A membership view (a configuration in the Totem paper), delivered to the application in total order with the messages.</summary>
 /// <param name="Id">The globally unique view id.</param>
@@ -90,16 +90,16 @@ public enum DeliveryLevel
 }
 
 /// <summary>The sender's latency hint for a message. It affects only how soon the token moves on, never the order or the delivery guarantee.</summary>
-public enum WhoWaits
+public enum LatencyHint
 {
     /// <summary>Any member may be waiting for the message.</summary>
-    Anybody,
+    AnyMemberWaits,
 
     /// <summary>Only the sender is waiting for the message. Other members may deliver it a few milliseconds later.</summary>
-    Sender,
+    SenderWaits,
 
     /// <summary>No member is waiting for the message. It may be delayed a few milliseconds to share a frame with the sender's next message.</summary>
-    Nobody,
+    NoMemberWaits,
 }
 
 /// <summary>The metadata and total order position of a delivered message. The payload is passed separately.</summary>
@@ -107,12 +107,12 @@ public enum WhoWaits
 /// <param name="Seq">The sequence number of the frame that contains the message or its last fragment.</param>
 /// <param name="Index">The zero-based index of the message within that frame.</param>
 /// <param name="Sender">The originating node.</param>
-/// <param name="SenderBoot">The sender's short incarnation id.</param>
+/// <param name="SenderIncarnation">The sender's short incarnation id.</param>
 /// <param name="Counter">The sender's message counter, which starts at 1 in each incarnation.</param>
 /// <param name="Level">The requested delivery guarantee.</param>
 /// <param name="Service">The id of the upper layer that receives the message, or 0 for a raw ring message.</param>
 public readonly record struct Delivery(
-    RingId Ring, Seq Seq, int Index, NodeId Sender, ulong SenderBoot, ulong Counter, DeliveryLevel Level, byte Service);
+    RingId Ring, Seq Seq, int Index, NodeId Sender, ulong SenderIncarnation, ulong Counter, DeliveryLevel Level, byte Service);
 
 /// <summary>The outcome of submitting a message to the ring.</summary>
 public enum SubmitStatus

@@ -3,10 +3,10 @@ using Membership.Links;
 namespace Membership.Totem;
 
 /// <summary>One node's row of the connectivity matrix, as reported by that node.</summary>
-/// <param name="Boot">The node's short incarnation id.</param>
+/// <param name="Incarnation">The node's short incarnation id.</param>
 /// <param name="Version">A counter that increases with each change within the incarnation. The highest version wins.</param>
 /// <param name="Hears">The nodes with which the node has two-way contact, including itself.</param>
-internal readonly record struct HearingRow(ulong Boot, uint Version, NodeSet Hears);
+internal readonly record struct ConnectivityRow(ulong Incarnation, uint Version, NodeSet Hears);
 
 /// <summary>The Join message of the Gather state: the sender's proposed membership and all connectivity rows that it knows (deviations D7, D8). One instance is reused for sending and one for receiving.</summary>
 /// <remarks>Node sets are bitmasks over an id list that is included in the message, so sender and receiver may have different node tables.</remarks>
@@ -15,7 +15,7 @@ internal sealed class JoinMessage(NodeTable nodes)
     /// <summary>The maximum size of a Join message in bytes.</summary>
     public const int BytesMax = 64 + (NodeTable.Max * 2) + (NodeTable.Max * 21);
 
-    private readonly HearingRow[] _rows = new HearingRow[NodeTable.Max];
+    private readonly ConnectivityRow[] _rows = new ConnectivityRow[NodeTable.Max];
 
     /// <summary>The sender's gather epoch: the number of times that its current incarnation has started gathering.</summary>
     public uint Epoch { get; set; }
@@ -30,19 +30,19 @@ internal sealed class JoinMessage(NodeTable nodes)
     public NodeSet Proposal { get; set; }
 
     /// <summary>True if the proposal contains nodes that are missing from the local node table, so this node cannot agree to it.</summary>
-    public bool ProposesStrangers { get; private set; }
+    public bool ProposesUnknownNodes { get; private set; }
 
     /// <summary>The nodes that are in both the local node table and the sender's.</summary>
-    public NodeSet Known { get; private set; }
+    public NodeSet SharedNodes { get; private set; }
 
     /// <summary>The nodes for which <see cref="Row"/> has a connectivity row.</summary>
     public NodeSet Rows { get; private set; }
 
-    public HearingRow Row(int position) => _rows[position];
+    public ConnectivityRow Row(int position) => _rows[position];
 
     public void ClearRows() => Rows = NodeSet.Empty;
 
-    public void SetRow(int position, HearingRow row)
+    public void SetRow(int position, ConnectivityRow row)
     {
         Rows = Rows.With(position);
         _rows[position] = row;
@@ -63,7 +63,7 @@ internal sealed class JoinMessage(NodeTable nodes)
         foreach (var position in Rows)
         {
             writer.Byte((byte)position);
-            writer.UInt64(_rows[position].Boot);
+            writer.UInt64(_rows[position].Incarnation);
             writer.UInt32(_rows[position].Version);
             writer.UInt64(_rows[position].Hears.Bits);
         }
@@ -79,19 +79,19 @@ internal sealed class JoinMessage(NodeTable nodes)
         Ring = reader.Ring();
         RingSequenceMax = reader.UInt64();
         if (!TableMap.TryRead(ref reader, nodes, out var map)) return false;
-        Known = map.Known;
+        SharedNodes = map.SharedNodes;
         var proposal = reader.UInt64();
         Proposal = map.Translate(proposal);
-        ProposesStrangers = Proposal.Count != new NodeSet(proposal).Count;
+        ProposesUnknownNodes = Proposal.Count != new NodeSet(proposal).Count;
         Rows = NodeSet.Empty;
         var count = reader.Byte();
         if (count > map.Count) return false;
         for (var i = 0; i < count; i++)
         {
             var index = reader.Byte();
-            var row = new HearingRow(reader.UInt64(), reader.UInt32(), map.Translate(reader.UInt64()));
+            var row = new ConnectivityRow(reader.UInt64(), reader.UInt32(), map.Translate(reader.UInt64()));
             if (index >= map.Count) return false;
-            if (map.TryPosition(index, out var position)) SetRow(position, row);
+            if (map.TryGetPosition(index, out var position)) SetRow(position, row);
         }
 
         return reader.IsComplete;
@@ -99,12 +99,12 @@ internal sealed class JoinMessage(NodeTable nodes)
 
     /// <param name="writer">The writer of the packet.</param>
     /// <param name="nodes">This node's table.</param>
-    /// <param name="strangers">Additional nodes, missing from this node's table, to which the packet refers.</param>
-    internal static void WriteTable(ref PacketWriter writer, NodeTable nodes, ReadOnlySpan<NodeId> strangers = default)
+    /// <param name="unknownNodes">Additional nodes, missing from this node's table, to which the packet refers.</param>
+    internal static void WriteTable(ref PacketWriter writer, NodeTable nodes, ReadOnlySpan<NodeId> unknownNodes = default)
     {
-        writer.Byte((byte)(nodes.Count + strangers.Length));
+        writer.Byte((byte)(nodes.Count + unknownNodes.Length));
         for (var i = 0; i < nodes.Count; i++) writer.UInt16(nodes[i].Value);
-        foreach (var stranger in strangers) writer.UInt16(stranger.Value);
+        foreach (var unknownNode in unknownNodes) writer.UInt16(unknownNode.Value);
     }
 }
 
@@ -119,9 +119,9 @@ internal readonly struct TableMap
     public int Count => _positions.Length;
 
     /// <summary>The nodes that are in both tables.</summary>
-    public NodeSet Known => Translate(ulong.MaxValue);
+    public NodeSet SharedNodes => Translate(ulong.MaxValue);
 
-    public bool TryPosition(int index, out int position)
+    public bool TryGetPosition(int index, out int position)
     {
         position = _positions[index];
         return position >= 0;
@@ -139,15 +139,15 @@ internal readonly struct TableMap
     }
 
     /// <summary>Returns the nodes of a set that are missing from this node's table.</summary>
-    public NodeId[] Strangers(ulong bits)
+    public NodeId[] UnknownNodes(ulong bits)
     {
-        var strangers = new List<NodeId>();
+        var unknownNodes = new List<NodeId>();
         foreach (var index in new NodeSet(bits))
         {
-            if (index < _positions.Length && _positions[index] < 0) strangers.Add(_ids[index]);
+            if (index < _positions.Length && _positions[index] < 0) unknownNodes.Add(_ids[index]);
         }
 
-        return [.. strangers];
+        return [.. unknownNodes];
     }
 
     public static bool TryRead(ref PacketReader reader, NodeTable nodes, out TableMap map)
@@ -160,7 +160,7 @@ internal readonly struct TableMap
         for (var i = 0; i < count; i++)
         {
             ids[i] = new NodeId(reader.UInt16());
-            positions[i] = nodes.TryPosition(ids[i], out var position) ? (sbyte)position : (sbyte)-1;
+            positions[i] = nodes.TryGetPosition(ids[i], out var position) ? (sbyte)position : (sbyte)-1;
         }
 
         map = new TableMap(positions, ids);

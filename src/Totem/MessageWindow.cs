@@ -3,28 +3,28 @@ using Membership.Links;
 namespace Membership.Totem;
 
 /// <summary>A pooled buffer for one frame. It stores its size class, because reading the array's length on return would cause a CPU cache miss.</summary>
-internal readonly record struct FrameBuffer(byte[] Bytes, int Class);
+internal readonly record struct FrameBuffer(byte[] Bytes, int SizeClass);
 
 /// <summary>A pool of frame buffers in several size classes. It grows on demand and never shrinks.</summary>
 /// <remarks>The capacities of the message windows that rent from the pool bound its size.</remarks>
 internal sealed class FramePool
 {
-    private static readonly int[] Classes = [512, 2048, 9216, 65536];
+    private static readonly int[] SizeClasses = [512, 2048, 9216, 65536];
     private readonly Stack<FrameBuffer>[] _free = [new(), new(), new(), new()];
 
     /// <summary>Rents a buffer of at least <paramref name="bytes"/> bytes. The caller must return it.</summary>
     public FrameBuffer Rent(int bytes)
     {
-        for (var i = 0; i < Classes.Length; i++)
+        for (var i = 0; i < SizeClasses.Length; i++)
         {
-            if (bytes > Classes[i]) continue;
-            return _free[i].TryPop(out var buffer) ? buffer : new FrameBuffer(GC.AllocateUninitializedArray<byte>(Classes[i]), i);
+            if (bytes > SizeClasses[i]) continue;
+            return _free[i].TryPop(out var buffer) ? buffer : new FrameBuffer(GC.AllocateUninitializedArray<byte>(SizeClasses[i]), i);
         }
 
-        throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"a frame must be at most {Classes[^1]} bytes long");
+        throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"a frame must be at most {SizeClasses[^1]} bytes long");
     }
 
-    public void Return(FrameBuffer buffer) => _free[buffer.Class].Push(buffer);
+    public void Return(FrameBuffer buffer) => _free[buffer.SizeClass].Push(buffer);
 }
 
 /// <summary>Stores one ring's frames by sequence number until they are delivered locally and known to be at every member.</summary>
@@ -55,7 +55,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     public bool Contains(Seq seq) => seq > Released && seq <= High && _slots[seq.Value & _mask].Bytes is not null;
 
     /// <summary>Returns true if the frame has been received, whether it is still stored or already released.</summary>
-    public bool Has(Seq seq) => seq <= Aru || Contains(seq);
+    public bool HasReceived(Seq seq) => seq <= Aru || Contains(seq);
 
     /// <summary>Gets the bytes of a stored frame.</summary>
     public ReadOnlySpan<byte> this[Seq seq]
@@ -71,7 +71,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>Stores a copy of a frame. Returns false if the frame is a duplicate or lies outside the window.</summary>
     public bool TryAdd(Seq seq, ReadOnlySpan<byte> frame)
     {
-        if (!Fits(seq) || Has(seq)) return false;
+        if (!Fits(seq) || HasReceived(seq)) return false;
         var buffer = pool.Rent(frame.Length);
         frame.CopyTo(buffer.Bytes);
         Put(seq, buffer, frame.Length);
@@ -81,8 +81,8 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>Stores a frame without copying it and takes ownership of its pooled buffer. Used for locally created frames.</summary>
     public void Put(Seq seq, FrameBuffer buffer, int length)
     {
-        Invariant.Holds(Fits(seq) && !Has(seq), "TOTEM-2", $"{seq}, released {Released}, high {High}");
-        _slots[seq.Value & _mask] = new Slot(buffer.Bytes, buffer.Class, length);
+        Invariant.Holds(Fits(seq) && !HasReceived(seq), "TOTEM-2", $"{seq}, released {Released}, high {High}");
+        _slots[seq.Value & _mask] = new Slot(buffer.Bytes, buffer.SizeClass, length);
         if (seq > High) High = seq;
         var aru = Aru;
         while (aru < High && _slots[(aru.Value + 1) & _mask].Bytes is not null) aru = aru.Next;
@@ -108,7 +108,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     }
 
     /// <summary>Finds the first run of missing frames after <paramref name="after"/> and up to <paramref name="last"/>. Returns false if none is missing.</summary>
-    public bool TryMissing(Seq after, Seq last, out SeqRange missing)
+    public bool TryFindMissing(Seq after, Seq last, out SeqRange missing)
     {
         missing = default;
         var seq = after < Aru ? Aru.Next : after.Next;
@@ -130,9 +130,9 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     private void Free(Seq seq)
     {
         ref var slot = ref _slots[seq.Value & _mask];
-        if (slot.Bytes is not null) pool.Return(new FrameBuffer(slot.Bytes, slot.Class));
+        if (slot.Bytes is not null) pool.Return(new FrameBuffer(slot.Bytes, slot.SizeClass));
         slot = default;
     }
 
-    private readonly record struct Slot(byte[]? Bytes, int Class, int Length);
+    private readonly record struct Slot(byte[]? Bytes, int SizeClass, int Length);
 }

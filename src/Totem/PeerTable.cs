@@ -6,7 +6,7 @@ namespace Membership.Totem;
 internal sealed class KnownPeer
 {
     /// <summary>The peer's short incarnation id, or 0 if it is unknown.</summary>
-    public ulong Boot { get; set; }
+    public ulong Incarnation { get; set; }
 
     /// <summary>True if the link layer reports two-way contact with this incarnation.</summary>
     public bool IsReachable { get; set; }
@@ -27,7 +27,7 @@ internal sealed class KnownPeer
     public NodeSet? Hears { get; set; }
 
     /// <summary>The nodes that are missing from the peer's node table, according to its last Join.</summary>
-    public NodeSet Lacks { get; set; }
+    public NodeSet MissingNodes { get; set; }
 
     /// <summary>The ring that the peer last announced.</summary>
     public RingId Ring { get; set; }
@@ -39,10 +39,10 @@ internal sealed class KnownPeer
     public bool HoldsOutSelf { get; set; }
 
     /// <summary>The time until which the peer is excluded from new memberships.</summary>
-    public Instant HeldUntil { get; set; }
+    public Instant HeldOutUntil { get; set; }
 
     /// <summary>The time until which the peer's Joins are ignored after a merge that changed nothing. A change of the peer's connectivity ends this period early.</summary>
-    public Instant RebuffedUntil { get; set; }
+    public Instant IgnoreJoinsUntil { get; set; }
 
     /// <summary>The time at which the peer became a member, or <see cref="Instant.Never"/> if it is not a member.</summary>
     public Instant MemberSince { get; set; } = Instant.Never;
@@ -51,14 +51,14 @@ internal sealed class KnownPeer
     public HoldDown HoldDown { get; } = new();
 
     /// <summary>Resets all state for a new incarnation of the peer.</summary>
-    public void Renew(ulong boot)
+    public void ResetForIncarnation(ulong incarnation)
     {
-        Boot = boot;
+        Incarnation = incarnation;
         HasLeft = IsSilent = IsFailed = IsGathering = IsReachable = HoldsOutSelf = false;
         Hears = null;
         Ring = RingId.None;
-        RingMembers = Lacks = NodeSet.Empty;
-        HeldUntil = RebuffedUntil = default;
+        RingMembers = MissingNodes = NodeSet.Empty;
+        HeldOutUntil = IgnoreJoinsUntil = default;
         MemberSince = Instant.Never;
         HoldDown.Reset();
     }
@@ -71,44 +71,44 @@ internal sealed class HoldDown
     public static readonly TimeSpan ShortMembership = TimeSpan.FromSeconds(5);
 
     /// <summary>A membership that lasts this long clears the flap history.</summary>
-    public static readonly TimeSpan Forgiven = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan StableMembership = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
-    private const int Tolerated = 2;
+    private static readonly TimeSpan FlapHistoryWindow = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan HoldDownMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HoldDownMax = TimeSpan.FromSeconds(60);
+    private const int ToleratedFlaps = 2;
 
-    private Instant _last;
+    private Instant _lastFlapAt;
     private TimeSpan _current;
-    private int _strikes;
+    private int _flaps;
 
     /// <summary>Records a flap and returns how long to exclude the node, counted from <paramref name="now"/>.</summary>
-    public TimeSpan Strike(Instant now)
+    public TimeSpan RecordFlap(Instant now)
     {
-        if (_strikes > 0 && now - _last > Memory + _current) Reset();
-        _strikes++;
-        _last = now;
-        return _strikes <= Tolerated ? TimeSpan.Zero : Grow();
+        if (_flaps > 0 && now - _lastFlapAt > FlapHistoryWindow + _current) Reset();
+        _flaps++;
+        _lastFlapAt = now;
+        return _flaps <= ToleratedFlaps ? TimeSpan.Zero : IncreaseHoldDown();
     }
 
     /// <summary>Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure excludes the node, and each repeat excludes it for longer.</summary>
-    public TimeSpan Deaf(Instant now)
+    public TimeSpan RecordReceiveFailure(Instant now)
     {
-        if (now - _last > Memory + _current) Reset();
-        _strikes = Tolerated + 1;
-        _last = now;
-        return Grow();
+        if (now - _lastFlapAt > FlapHistoryWindow + _current) Reset();
+        _flaps = ToleratedFlaps + 1;
+        _lastFlapAt = now;
+        return IncreaseHoldDown();
     }
 
     public void Reset()
     {
-        _strikes = 0;
+        _flaps = 0;
         _current = TimeSpan.Zero;
     }
 
-    private TimeSpan Grow()
+    private TimeSpan IncreaseHoldDown()
     {
-        _current = _current == TimeSpan.Zero ? Shortest : _current * 2 < Longest ? _current * 2 : Longest;
+        _current = _current == TimeSpan.Zero ? HoldDownMin : _current * 2 < HoldDownMax ? _current * 2 : HoldDownMax;
         return _current;
     }
 }

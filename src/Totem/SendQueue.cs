@@ -6,7 +6,7 @@ namespace Membership.Totem;
 /// <remarks>The queue holds at most <c>bytesMax</c> bytes, except that an empty queue accepts any single message. Payloads are copied into reusable chunks.</remarks>
 internal sealed class SendQueue(int bytesMax)
 {
-    private const int WholeHeader = 4;
+    private const int WholeMessageHeaderBytes = 4;
     private const int ChunkBytes = 256 * 1024;
     private const int SpareChunksMax = 8;
 
@@ -33,7 +33,7 @@ internal sealed class SendQueue(int bytesMax)
         var length = header.Length + payload.Length;
         if (_count > 0 && Bytes + length > bytesMax) return false;
         if (_count == _messages.Length) Grow();
-        var chunk = Room(length);
+        var chunk = GetChunkFor(length);
         header.CopyTo(chunk.Bytes.AsSpan(chunk.Used));
         payload.CopyTo(chunk.Bytes.AsSpan(chunk.Used + header.Length));
         _messages[(_head + _count) & (_messages.Length - 1)] = new Message(counter, level, service, chunk, chunk.Used, length);
@@ -54,9 +54,9 @@ internal sealed class SendQueue(int bytesMax)
         {
             ref var message = ref _messages[_head];
             var rest = message.Length - message.Sent;
-            var room = body.Length - length;
-            var isWhole = message.Sent == 0 && rest + WholeHeader <= room;
-            if (!isWhole && room < Math.Max(body.Length / 8, DataFrame.PieceBytesMax + 1)) break;
+            var space = body.Length - length;
+            var isWhole = message.Sent == 0 && rest + WholeMessageHeaderBytes <= space;
+            if (!isWhole && space < Math.Max(body.Length / 8, DataFrame.PieceHeaderBytesMax + 1)) break;
             length += isWhole ? WriteWhole(ref message, body[length..]) : WriteFragment(ref message, body[length..], rest);
             if (message.Sent < message.Length) break;
             isSafe |= message.Level == DeliveryLevel.Safe;
@@ -79,31 +79,31 @@ internal sealed class SendQueue(int bytesMax)
         message.Fragment = 0;
     }
 
-    private int WriteWhole(ref Message message, Span<byte> room)
+    private int WriteWhole(ref Message message, Span<byte> space)
     {
-        room[0] = (byte)(Piece.FirstFlag | Piece.LastFlag | LevelFlag(message.Level));
-        room[1] = message.Service;
-        BinaryPrimitives.WriteUInt16LittleEndian(room[2..], (ushort)message.Length);
-        message.Payload.CopyTo(room[WholeHeader..]);
+        space[0] = (byte)(Piece.FirstFlag | Piece.LastFlag | LevelFlag(message.Level));
+        space[1] = message.Service;
+        BinaryPrimitives.WriteUInt16LittleEndian(space[2..], (ushort)message.Length);
+        message.Payload.CopyTo(space[WholeMessageHeaderBytes..]);
         message.Sent = message.Length;
         Bytes -= message.Length;
-        return WholeHeader + message.Length;
+        return WholeMessageHeaderBytes + message.Length;
     }
 
-    private int WriteFragment(ref Message message, Span<byte> room, int rest)
+    private int WriteFragment(ref Message message, Span<byte> space, int rest)
     {
         var isFirst = message.Sent == 0;
         var header = isFirst ? 10 : 6;
-        var size = Math.Min(Math.Min(rest, room.Length - header), ushort.MaxValue);
+        var size = Math.Min(Math.Min(rest, space.Length - header), ushort.MaxValue);
 
         // A message is also fragmented if it merely exceeds the space left in this frame. Its last fragment is never empty.
         var isLast = size == rest;
-        room[0] = (byte)((isFirst ? Piece.FirstFlag : 0) | (isLast ? Piece.LastFlag : 0) | LevelFlag(message.Level));
-        room[1] = message.Service;
-        BinaryPrimitives.WriteUInt16LittleEndian(room[2..], (ushort)size);
-        BinaryPrimitives.WriteUInt16LittleEndian(room[4..], message.Fragment++);
-        if (isFirst) BinaryPrimitives.WriteUInt32LittleEndian(room[6..], (uint)message.Length);
-        message.Payload.Slice(message.Sent, size).CopyTo(room[header..]);
+        space[0] = (byte)((isFirst ? Piece.FirstFlag : 0) | (isLast ? Piece.LastFlag : 0) | LevelFlag(message.Level));
+        space[1] = message.Service;
+        BinaryPrimitives.WriteUInt16LittleEndian(space[2..], (ushort)size);
+        BinaryPrimitives.WriteUInt16LittleEndian(space[4..], message.Fragment++);
+        if (isFirst) BinaryPrimitives.WriteUInt32LittleEndian(space[6..], (uint)message.Length);
+        message.Payload.Slice(message.Sent, size).CopyTo(space[header..]);
         message.Sent += size;
         Bytes -= size;
         return header + size;
@@ -121,7 +121,7 @@ internal sealed class SendQueue(int bytesMax)
     }
 
     /// <summary>Returns a chunk with space for a payload. A payload larger than the chunk size gets a dedicated chunk.</summary>
-    private Chunk Room(int bytes)
+    private Chunk GetChunkFor(int bytes)
     {
         if (_filling.Used + bytes <= _filling.Bytes.Length) return _filling;
         if (bytes > _chunkBytes) return new Chunk(bytes);

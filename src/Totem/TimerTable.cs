@@ -81,7 +81,7 @@ internal sealed class TimerTable
     public void Cancel(TotemTimer timer) => Arm(timer, Instant.Never);
 
     /// <summary>If the timer is due at <paramref name="now"/>, cancels it and returns true.</summary>
-    public bool TryTake(TotemTimer timer, Instant now)
+    public bool TryExpire(TotemTimer timer, Instant now)
     {
         if (_due[(int)timer] > now) return false;
         Cancel(timer);

@@ -18,26 +18,26 @@ public sealed partial class TotemNode
         _commit.Begin(ring);
         foreach (var member in _proposal)
         {
-            var epoch = member == _self ? _epoch : _joins[member].Epoch;
-            _commit.AddMember(member, _peers[member].Boot, epoch, _join.Row(member).Hears);
+            var epoch = member == _self ? _gatherEpoch : _joins[member].Epoch;
+            _commit.AddMember(member, _peers[member].Incarnation, epoch, _localJoin.Row(member).Hears);
         }
 
-        _commit.SetState(_self, OwnState(now));
+        _commit.SetState(_self, LocalOldRingState(now));
         _commit.Visits = 1;
         EnterCommit(now, effects);
     }
 
-    private OldRingState OwnState(Instant now) => new(_ring, _window.Aru, _window.High, _window.Delivered, _owed, HeldOutNow(now));
+    private OldRingState LocalOldRingState(Instant now) => new(_ring, _window.Aru, _window.High, _window.Delivered, _obligations, HeldOutNow(now));
 
     private void EnterCommit(Instant now, ITotemEffects effects)
     {
-        _forming.Clear();
+        _newRingWindow.Clear();
         _hasOriginatedToken = false;
         _tokenSeq = 0;
         _passedAt = null;
         _previousAru = _previousSeq = Seq.None;
         foreach (var timer in GatherTimers) _timers.Cancel(timer);
-        SawRingSequence(_commit.Ring.Sequence, effects);
+        ObserveRingSequence(_commit.Ring.Sequence, effects);
         ChangeState(TotemState.Commit, effects);
         ForwardCommit(now, effects);
     }
@@ -57,42 +57,42 @@ public sealed partial class TotemNode
     {
         if (!_receivedCommit.TryRead(packet) || _receivedCommit.Ring.Sequence > RingSequenceLimit)
         {
-            Malformed(peer, "commit token", effects);
+            ReportMalformed(peer, "commit token", effects);
             return;
         }
 
         if (!_receivedCommit.Members.Contains(_self) || !_receivedCommit.Members.Contains(peer)) return;
         switch (State)
         {
-            case TotemState.Gather: OnFirstCommit(now, effects); break;
+            case TotemState.Gather: OnCommitWhileGathering(now, effects); break;
             case TotemState.Commit: OnCommitWhileCommitting(now, effects); break;
             case TotemState.Recovery: OnCommitWhileRecovering(now, effects); break;
             default: break;
         }
     }
 
-    private void OnFirstCommit(Instant now, ITotemEffects effects)
+    private void OnCommitWhileGathering(Instant now, ITotemEffects effects)
     {
         var token = _receivedCommit;
         var isStale = token.IsFilled
             || token.Ring.Sequence <= _ring.Sequence
-            || token.Epoch(_self) != _epoch
-            || token.Boot(_self) != _boot
+            || token.Epoch(_self) != _gatherEpoch
+            || token.Incarnation(_self) != _incarnation
             || token.Ring.Representative != _nodes[token.Members.First];
         if (isStale) return;
         if (!IsAcceptable(token))
         {
-            effects.Fact(new TotemFact.CommitRefused(token.Ring, token.Members, _proposal));
-            InsistOnProposal(now, effects);
+            effects.LogEvent(new TotemLogEvent.CommitRefused(token.Ring, token.Members, _proposal));
+            ResendProposal(now, effects);
             return;
         }
 
-        SawRingSequence(token.Ring.Sequence, effects);
+        ObserveRingSequence(token.Ring.Sequence, effects);
         if (token.Ring.Sequence > _reservedUpTo) return;
         CopyCommit(token);
-        _commit.SetState(_self, OwnState(now));
+        _commit.SetState(_self, LocalOldRingState(now));
         _commit.Visits++;
-        effects.Fact(new TotemFact.Committing(token.Ring, token.Members, _proposal));
+        effects.LogEvent(new TotemLogEvent.Committing(token.Ring, token.Members, _proposal));
         EnterCommit(now, effects);
     }
 
@@ -103,14 +103,14 @@ public sealed partial class TotemNode
         _matrix.Clear();
         foreach (var left in token.Members)
         {
-            if (left != _self && token.Boot(left) != _peers[left].Boot) return false;
+            if (left != _self && token.Incarnation(left) != _peers[left].Incarnation) return false;
             foreach (var right in token.Members)
             {
                 if (left < right && token.Hears(left).Contains(right) && token.Hears(right).Contains(left)) _matrix.Connect(left, right);
             }
         }
 
-        return _cliques.Of(_self, token.Members, _matrix) == token.Members;
+        return _cliques.MembershipOf(_self, token.Members, _matrix) == token.Members;
     }
 
     private void CopyCommit(CommitToken token)
@@ -120,7 +120,7 @@ public sealed partial class TotemNode
         _commit.Visits = token.Visits;
         foreach (var member in token.Members)
         {
-            _commit.AddMember(member, token.Boot(member), token.Epoch(member), token.Hears(member));
+            _commit.AddMember(member, token.Incarnation(member), token.Epoch(member), token.Hears(member));
             _commit.SetState(member, token.State(member));
         }
     }
@@ -141,13 +141,13 @@ public sealed partial class TotemNode
         var isDone = _receivedCommit.Ring == _commit.Ring && _receivedCommit.Visits == 2 * _commit.Members.Count;
         if (!isDone || _commit.Members.First != _self || _hasOriginatedToken) return;
         _hasOriginatedToken = true;
-        MakeFirstToken();
+        CreateFirstToken();
         _timers.Cancel(TotemTimer.TokenRetransmit);
         _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
-        Visit(now, effects);
+        ProcessTokenVisit(now, effects);
     }
 
-    private void MakeFirstToken()
+    private void CreateFirstToken()
     {
         _token.Ring = _commit.Ring;
         _token.TokenSeq = 1;

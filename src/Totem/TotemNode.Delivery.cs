@@ -12,15 +12,15 @@ public sealed partial class TotemNode
 
     private void OnData(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
-        if (!DataFrame.TryRead(packet, out var frame) || !_nodes.TryPosition(frame.Sender, out var sender))
+        if (!DataFrame.TryRead(packet, out var frame) || !_nodes.TryGetPosition(frame.Sender, out var sender))
         {
-            Malformed(peer, "frame", effects);
+            ReportMalformed(peer, "frame", effects);
             return;
         }
 
         if (packet.Length > FrameBytesMax + (frame.IsEncapsulated ? DataFrame.HeaderBytes : 0))
         {
-            Malformed(peer, "frame is too large to be encapsulated during recovery", effects);
+            ReportMalformed(peer, "frame is too large to be encapsulated during recovery", effects);
             return;
         }
 
@@ -34,10 +34,10 @@ public sealed partial class TotemNode
         var ring = frame.Ring;
         if (ring == _ring && State is TotemState.Operational or TotemState.Gather)
         {
-            if (IsNumberedWithoutToken(peer, frame.Seq, effects)) return;
+            if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
             if (!_members.Contains(peer) || !_members.Contains(sender) || !Store(_window, frame)) return;
             if (State != TotemState.Operational) return;
-            NoteProgress(frame.Seq);
+            OnTokenProgress(frame.Seq);
             DeliverReady(effects);
             return;
         }
@@ -45,10 +45,10 @@ public sealed partial class TotemNode
         // Other members may install the new ring first and start ordering messages on it. Their frames are stored until this node installs it too.
         if (State == TotemState.Recovery && ring == _commit.Ring && _commit.Members.Contains(peer) && _commit.Members.Contains(sender))
         {
-            if (IsNumberedWithoutToken(peer, frame.Seq, effects)) return;
-            if (!Store(_forming, frame)) return;
-            NoteProgress(frame.Seq);
-            if (frame.IsEncapsulated) TakeRecovered(frame);
+            if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
+            if (!Store(_newRingWindow, frame)) return;
+            OnTokenProgress(frame.Seq);
+            if (frame.IsEncapsulated) StoreRecoveredFrame(frame);
             return;
         }
 
@@ -56,11 +56,11 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Detects and logs a frame whose sequence number no correct member can have assigned: this node holds the token and the number exceeds the token's, or the first token does not exist yet.</summary>
-    private bool IsNumberedWithoutToken(int peer, Seq seq, ITotemEffects effects)
+    private bool RejectIfSequencedWithoutToken(int peer, Seq seq, ITotemEffects effects)
     {
         var isBeforeFirst = State == TotemState.Recovery && _commit.Members.First == _self && !_hasOriginatedToken;
         if (!isBeforeFirst && (!_isHolding || seq <= _token.Seq)) return false;
-        Malformed(peer, "frame was sequenced without the token", effects);
+        ReportMalformed(peer, "frame was sequenced without the token", effects);
         return true;
     }
 
@@ -77,7 +77,7 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received it.</summary>
-    private void NoteProgress(Seq seq)
+    private void OnTokenProgress(Seq seq)
     {
         if (seq > _previousSeq && !_isHolding) _timers.Cancel(TotemTimer.TokenRetransmit);
     }
@@ -88,7 +88,7 @@ public sealed partial class TotemNode
         while (_window.Delivered < _window.Aru)
         {
             var seq = _window.Delivered.Next;
-            var frame = DataFrame.Trusted(_window[seq]);
+            var frame = DataFrame.FromValidated(_window[seq]);
             if (frame.IsSafe && seq > _window.Stable) break;
             _window.MarkDelivered(seq);
             DeliverFrame(frame, effects);
@@ -108,8 +108,8 @@ public sealed partial class TotemNode
             if (!piece.IsWhole && !_reassembly[sender].Add(counter, piece)) continue;
             var payload = piece.IsWhole ? piece.Payload : _reassembly[sender].Message;
             var delivery = new Delivery(
-                frame.Ring, frame.Seq, index, frame.Sender, _memberBoots[sender], counter, piece.Level, piece.Service);
-            if (sender == _self) NoteOwnDelivery(counter);
+                frame.Ring, frame.Seq, index, frame.Sender, _memberIncarnations[sender], counter, piece.Level, piece.Service);
+            if (sender == _self) RecordOwnDelivery(counter);
             Counters.MessagesDelivered++;
             Counters.BytesDelivered += payload.Length;
             effects.Deliver(delivery, payload);
@@ -117,7 +117,7 @@ public sealed partial class TotemNode
         }
     }
 
-    private void NoteOwnDelivery(ulong counter)
+    private void RecordOwnDelivery(ulong counter)
     {
         Invariant.Holds(counter == _deliveredCounter + 1, "TOTEM-8", $"{counter} after {_deliveredCounter}");
         _deliveredCounter = counter;

@@ -11,40 +11,40 @@ public sealed partial class TotemNode
     private bool _isHolding;
     private Instant _lingerEnd;
     private int _lingerBytes;
-    private bool _hasAsked;
-    private bool _isWanted;   // another node has requested the token since its last visit
-    private bool _holdsBackSafe;   // other members need the token to deliver a safe message and everything after it
+    private bool _hasRequestedToken;
+    private bool _isTokenRequested;   // another node has requested the token since its last visit
+    private bool _blocksSafeDelivery;   // other members need the token to deliver a safe message and everything after it
     private ulong _lastAwaited;    // counters of the last local message that any node (here) or another node (below) waits for
     private ulong _lastAwaitedElsewhere;
 
     /// <summary>Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will probably send the next one, which can then be ordered without delay.</summary>
     private bool MayLinger() =>
         State == TotemState.Operational && _queue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
-        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafe() || IsRestAwaitedHereAlone());
+        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafe() || IsUndeliveredAwaitedOnlyLocally());
 
     /// <summary>Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.</summary>
-    private bool IsRestAwaitedHereAlone()
+    private bool IsUndeliveredAwaitedOnlyLocally()
     {
         if (_window.Stable < _token.Seq || _lastAwaitedElsewhere > _deliveredCounter) return false;
         for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
         {
-            if (DataFrame.Trusted(_window[seq]).Sender != _options.Self) return false;
+            if (DataFrame.FromValidated(_window[seq]).Sender != _options.Self) return false;
         }
 
         return true;
     }
 
     /// <summary>Returns true if sending can be deferred because no node waits for the queued messages and the token is lingering here. They are sent with the next message or before the token leaves.</summary>
-    private bool MayWaitForNext() => _isHolding && _timers.IsArmed(TotemTimer.Linger) && _queue.HeadCounter > _lastAwaited;
+    private bool MayDeferSend() => _isHolding && _timers.IsArmed(TotemTimer.Linger) && _queue.HeadCounter > _lastAwaited;
 
-    private void Hold(Instant now, Instant until)
+    private void HoldToken(Instant now, Instant until)
     {
         _isHolding = true;
-        _holdsBackSafe = HasUndeliveredSafe();
+        _blocksSafeDelivery = HasUndeliveredSafe();
         _lingerEnd = default;
         _lingerBytes = 0;
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        if (IsAlone)
+        if (IsSingleton)
         {
             _timers.Cancel(TotemTimer.TokenLoss);
             _timers.Arm(TotemTimer.Hold, now + HoldTime);
@@ -56,11 +56,11 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Orders the queued messages immediately with the held token. A sole sender then briefly keeps the token for its next message.</summary>
-    private void UseHeld(Instant now, bool mayLinger, ITotemEffects effects)
+    private void SendWithHeldToken(Instant now, bool mayLinger, ITotemEffects effects)
     {
-        if (IsAlone)
+        if (IsSingleton)
         {
-            OrderAlone(effects);
+            OrderInSingletonRing(effects);
             return;
         }
 
@@ -70,14 +70,14 @@ public sealed partial class TotemNode
         if (tail != Seq.None) SendTail(tail, effects);
         _token.LastSender = _options.Self;
         _token.IdleRotations = 0;
-        if (!mayLinger || !_queue.IsEmpty || _lingerBytes > _options.VisitBytes / 2 || _holdsBackSafe || HasUndeliveredSafe()) PassHeld(now, effects);
+        if (!mayLinger || !_queue.IsEmpty || _lingerBytes > _options.VisitBytes / 2 || _blocksSafeDelivery || HasUndeliveredSafe()) PassHeldToken(now, effects);
         else Linger(now);
         effects.Flush();
         DeliverReady(effects);
     }
 
     /// <summary>Orders and delivers all queued messages in a singleton ring, where every message is stable immediately.</summary>
-    private void OrderAlone(ITotemEffects effects)
+    private void OrderInSingletonRing(ITotemEffects effects)
     {
         do
         {
@@ -94,7 +94,7 @@ public sealed partial class TotemNode
     {
         for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
         {
-            if (DataFrame.Trusted(_window[seq]).IsSafe) return true;
+            if (DataFrame.FromValidated(_window[seq]).IsSafe) return true;
         }
 
         return false;
@@ -109,22 +109,22 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
     }
 
-    private void ReleaseHeld(Instant now, ITotemEffects effects)
+    private void ReleaseHeldToken(Instant now, ITotemEffects effects)
     {
         if (!_isHolding || State != TotemState.Operational) return;
-        if (IsAlone) ConfirmAlone(now, effects);
-        else if (_queue.IsEmpty) PassHeld(now, effects);
-        else UseHeld(now, mayLinger: false, effects);
+        if (IsSingleton) ConfirmSingletonRing(now, effects);
+        else if (_queue.IsEmpty) PassHeldToken(now, effects);
+        else SendWithHeldToken(now, mayLinger: false, effects);
     }
 
     /// <summary>Confirms the ring periodically in a singleton ring, where no token rotation does so.</summary>
-    private void ConfirmAlone(Instant now, ITotemEffects effects)
+    private void ConfirmSingletonRing(Instant now, ITotemEffects effects)
     {
         effects.RingConfirmed(_ring, now);
         _timers.Arm(TotemTimer.Hold, now + HoldTime);
     }
 
-    private void PassHeld(Instant now, ITotemEffects effects)
+    private void PassHeldToken(Instant now, ITotemEffects effects)
     {
         StopHolding();
         _token.FlowBytes = _flow.FlowAfter(_token.FlowBytes, _lingerBytes);
@@ -136,42 +136,42 @@ public sealed partial class TotemNode
 
     private void StopHolding()
     {
-        _isHolding = _isWanted = false;
+        _isHolding = _isTokenRequested = false;
         _timers.Cancel(TotemTimer.Hold);
         _timers.Cancel(TotemTimer.Linger);
     }
 
     /// <summary>Requests the token for a queued message, because another node may be holding it. The request is sent immediately if the ring was idle or the token is overdue, and otherwise after a short delay.</summary>
-    private void ScheduleAsking(Instant now, ITotemEffects effects)
+    private void ScheduleTokenRequest(Instant now, ITotemEffects effects)
     {
-        if (now - _lastTokenAt > AskAfter || _token.IdleRotations >= IdleRotationsToHold - 1) AskForToken(now, effects);
-        else _timers.Arm(TotemTimer.HoldCancel, now + AskAfter);
+        if (now - _lastTokenAt > TokenRequestDelay || _token.IdleRotations >= IdleRotationsToHold - 1) RequestToken(now, effects);
+        else _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestDelay);
     }
 
-    private TimeSpan AskAfter => _rotation * 2 > AskMin ? _rotation * 2 : AskMin;
+    private TimeSpan TokenRequestDelay => _rotation * 2 > TokenRequestDelayMin ? _rotation * 2 : TokenRequestDelayMin;
 
-    private static readonly TimeSpan AskMin = TimeSpan.FromMicroseconds(300);
-    private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan TokenRequestDelayMin = TimeSpan.FromMicroseconds(300);
+    private static readonly TimeSpan TokenRequestRetry = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the holder.</summary>
-    private void AskForToken(Instant now, ITotemEffects effects)
+    private void RequestToken(Instant now, ITotemEffects effects)
     {
-        if (State != TotemState.Operational || _isHolding || _queue.IsEmpty || IsAlone) return;
+        if (State != TotemState.Operational || _isHolding || _queue.IsEmpty || IsSingleton) return;
         Span<byte> packet = stackalloc byte[32];
         var writer = new PacketWriter(packet);
         writer.Byte((byte)PacketKind.HoldCancel);
         writer.Ring(_ring);
-        var isHolderKnown = _nodes.TryPosition(_token.LastSender, out var holder) && _members.Contains(holder) && holder != _self;
-        if (isHolderKnown && !_hasAsked) effects.SendTo(holder, packet[..writer.Length]);
+        var isHolderKnown = _nodes.TryGetPosition(_token.LastSender, out var holder) && _members.Contains(holder) && holder != _self;
+        if (isHolderKnown && !_hasRequestedToken) effects.SendTo(holder, packet[..writer.Length]);
         else effects.Send(_members, packet[..writer.Length]);
-        if (_hasAsked) RepeatToken(now);
+        if (_hasRequestedToken) ExpediteTokenRetransmit(now);
         effects.Flush();
-        _hasAsked = true;
-        _timers.Arm(TotemTimer.HoldCancel, now + AskAgain);
+        _hasRequestedToken = true;
+        _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestRetry);
     }
 
     /// <summary>Retransmits the last forwarded token now, in case it was lost, instead of waiting for the long timeout of an idle ring.</summary>
-    private void RepeatToken(Instant now)
+    private void ExpediteTokenRetransmit(Instant now)
     {
         if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _timers.Due(TotemTimer.TokenRetransmit) > now + RetransmitStart)
             _timers.Arm(TotemTimer.TokenRetransmit, now);
@@ -183,19 +183,19 @@ public sealed partial class TotemNode
         var ring = reader.Ring();
         if (!reader.IsComplete)
         {
-            Malformed(peer, "hold cancel", effects);
+            ReportMalformed(peer, "hold cancel", effects);
             return;
         }
 
         if (ring != _ring || State != TotemState.Operational) return;
         if (!_isHolding)
         {
-            _isWanted = true;   // the token may be on its way here; do not hold it when it arrives
-            RepeatToken(now);
+            _isTokenRequested = true;   // the token may be on its way here; do not hold it when it arrives
+            ExpediteTokenRetransmit(now);
             return;
         }
 
         _token.IdleRotations = 0;
-        ReleaseHeld(now, effects);
+        ReleaseHeldToken(now, effects);
     }
 }

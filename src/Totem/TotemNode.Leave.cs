@@ -6,8 +6,8 @@ namespace Membership.Totem;
 public sealed partial class TotemNode
 {
     private const int LeaveRepeats = 3;
-    private static readonly TimeSpan LeaveRepeatPace = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LeaveCheckPace = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan LeaveRepeatInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LeaveCheckInterval = TimeSpan.FromMilliseconds(2);
 
     private bool _isLeaving;
     private Instant _leaveDeadline;
@@ -26,10 +26,10 @@ public sealed partial class TotemNode
     private void OnLeaveTimer(Instant now, ITotemEffects effects)
     {
         if (!IsRunning) return;
-        if (!HasSaidGoodbye && now < _leaveDeadline && !IsDrained())
+        if (!HasSentLeave && now < _leaveDeadline && !IsDrained())
         {
-            if (_isHolding && State == TotemState.Operational && !IsAlone) PassHeld(now, effects);
-            _timers.Arm(TotemTimer.Leave, now + LeaveCheckPace);
+            if (_isHolding && State == TotemState.Operational && !IsSingleton) PassHeldToken(now, effects);
+            _timers.Arm(TotemTimer.Leave, now + LeaveCheckInterval);
             return;
         }
 
@@ -40,12 +40,12 @@ public sealed partial class TotemNode
         writer.Ring(_ring);
         effects.Send(ReachablePeers(), packet[..writer.Length]);
         effects.Flush();
-        if (++_leavesSent < LeaveRepeats) _timers.Arm(TotemTimer.Leave, now + LeaveRepeatPace);
+        if (++_leavesSent < LeaveRepeats) _timers.Arm(TotemTimer.Leave, now + LeaveRepeatInterval);
         else Stop(effects);
     }
 
     /// <summary>True once the Leave message has been sent. The node ignores all further packets.</summary>
-    private bool HasSaidGoodbye => _leavesSent > 0;
+    private bool HasSentLeave => _leavesSent > 0;
 
     /// <summary>Returns true if every accepted local message has been delivered here and is known to be at every member. Other nodes' messages do not matter.</summary>
     private bool IsDrained() => _queue.IsEmpty && _deliveredCounter == _counter && _window.Stable >= _lastOwnSeq;
@@ -69,7 +69,7 @@ public sealed partial class TotemNode
         reader.Ring();
         if (!reader.IsComplete)
         {
-            Malformed(position, "leave", effects);
+            ReportMalformed(position, "leave", effects);
             return;
         }
 

@@ -5,35 +5,35 @@ namespace Membership.Totem;
 // Peer state from the link layer, discovery of other rings, flap damping and merge decisions (docs/protocol/deviations.md: D7, D8, D11).
 public sealed partial class TotemNode
 {
-    private static readonly TimeSpan AnnouncePace = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Handles a change of a peer's state or incarnation, reported by the link layer.</summary>
-    public void OnPeer(Instant now, NodeId node, BootId boot, PeerState state, PeerReason reason, ITotemEffects effects)
+    public void OnPeer(Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerReason reason, ITotemEffects effects)
     {
-        if (!_nodes.TryPosition(node, out var position) || position == _self) return;
+        if (!_nodes.TryGetPosition(node, out var position) || position == _self) return;
         var peer = _peers[position];
         var isReachable = state == PeerState.Reachable;
-        if (isReachable && peer.Boot != boot.Short) peer.Renew(boot.Short);
-        if (peer.Boot != boot.Short || peer.IsReachable == isReachable) return;
+        if (isReachable && peer.Incarnation != incarnation.Short) peer.ResetForIncarnation(incarnation.Short);
+        if (peer.Incarnation != incarnation.Short || peer.IsReachable == isReachable) return;
         peer.IsReachable = isReachable;
         if (reason == PeerReason.Reconfigured) peer.MemberSince = Instant.Never; // the membership ends because of a reconfiguration, which is not a flap
         _mergeBackoff = TimeSpan.Zero;
         if (!isReachable) peer.Hears = null;
-        if (!IsRunning || HasSaidGoodbye) return;
+        if (!IsRunning || HasSentLeave) return;
         if (isReachable) OnPeerGained(now, position, effects);
         else OnPeerLost(now, position, reason, effects);
         CheckInvariants();
     }
 
     /// <summary>Handles a peer's report of the nodes with which it has two-way contact.</summary>
-    public void OnRow(Instant now, NodeId node, BootId boot, NodeSet hears, ITotemEffects effects)
+    public void OnRow(Instant now, NodeId node, IncarnationId incarnation, NodeSet hears, ITotemEffects effects)
     {
-        if (!_nodes.TryPosition(node, out var position) || _peers[position].Boot != boot.Short) return;
+        if (!_nodes.TryGetPosition(node, out var position) || _peers[position].Incarnation != incarnation.Short) return;
         if (_peers[position].Hears == hears) return;
         _peers[position].Hears = hears;
-        _peers[position].RebuffedUntil = default;
+        _peers[position].IgnoreJoinsUntil = default;
         _mergeBackoff = TimeSpan.Zero;
-        if (!IsRunning || HasSaidGoodbye) return;
+        if (!IsRunning || HasSentLeave) return;
         if (State == TotemState.Gather) Propose(now, false, effects);
         else ReconsiderMerge(now);
     }
@@ -57,7 +57,7 @@ public sealed partial class TotemNode
 
     private void OnPeerLost(Instant now, int position, PeerReason reason, ITotemEffects effects)
     {
-        var why = reason switch
+        var gatherReason = reason switch
         {
             PeerReason.Restarted => GatherReason.MemberRestarted,
             PeerReason.Left => GatherReason.MemberLeft,
@@ -66,9 +66,9 @@ public sealed partial class TotemNode
         };
         switch (State)
         {
-            case TotemState.Operational when _members.Contains(position) && _memberBoots[position] == _peers[position].Boot:
+            case TotemState.Operational when _members.Contains(position) && _memberIncarnations[position] == _peers[position].Incarnation:
             case TotemState.Commit or TotemState.Recovery when _commit.Members.Contains(position):
-                EnterGather(now, why, position, effects);
+                EnterGather(now, gatherReason, position, effects);
                 break;
             case TotemState.Gather:
                 Propose(now, false, effects);
@@ -84,9 +84,9 @@ public sealed partial class TotemNode
     {
         if (time <= TimeSpan.Zero) return;
         var peer = _peers[position];
-        peer.HeldUntil = now + time;
-        effects.Fact(new TotemFact.HeldOut(_nodes[position], time));
-        if (peer.HeldUntil < _timers.Due(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.HeldUntil);
+        peer.HeldOutUntil = now + time;
+        effects.LogEvent(new TotemLogEvent.HeldOut(_nodes[position], time));
+        if (peer.HeldOutUntil < _timers.Due(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.HeldOutUntil);
     }
 
     /// <summary>Shares the excluded nodes of all members through the token, so that no member attempts a merge that another would block.</summary>
@@ -108,18 +108,18 @@ public sealed partial class TotemNode
 
     /// <summary>Returns true if a node must not be admitted. Current members are never excluded this way. All members adopt each other's exclusions, because disagreeing would split the ring.</summary>
     private bool IsHeldOut(Instant now, int position) =>
-        !_members.Contains(position) && (_peers[position].HeldUntil > now || _heldOut.Contains(position) || IsUnknownToMember(position));
+        !_members.Contains(position) && (_peers[position].HeldOutUntil > now || _heldOut.Contains(position) || IsUnknownToMember(position));
 
     /// <summary>The peers whose node table, according to their last Join, lacks a node that is in this node's table.</summary>
-    private NodeSet _lacking;
+    private NodeSet _peersMissingNodes;
 
     /// <summary>Returns true if a live member's table lacks this node. The two cannot share a ring, and the clique rule might drop the member, so the new node waits until all members know it (deviation D20).</summary>
     private bool IsUnknownToMember(int position)
     {
-        foreach (var member in _members & _lacking)
+        foreach (var member in _members & _peersMissingNodes)
         {
             var peer = _peers[member];
-            if (peer is { IsReachable: true, HasLeft: false, IsSilent: false, IsFailed: false } && peer.Lacks.Contains(position)) return true;
+            if (peer is { IsReachable: true, HasLeft: false, IsSilent: false, IsFailed: false } && peer.MissingNodes.Contains(position)) return true;
         }
 
         return false;
@@ -130,7 +130,7 @@ public sealed partial class TotemNode
         var set = NodeSet.Empty;
         for (var i = 0; i < _peers.Length; i++)
         {
-            if (_peers[i].HeldUntil > now && !_members.Contains(i)) set = set.With(i);
+            if (_peers[i].HeldOutUntil > now && !_members.Contains(i)) set = set.With(i);
         }
 
         return set;
@@ -148,7 +148,7 @@ public sealed partial class TotemNode
         var next = Instant.Never;
         foreach (var peer in _peers)
         {
-            if (peer.HeldUntil > now && peer.HeldUntil < next) next = peer.HeldUntil;
+            if (peer.HeldOutUntil > now && peer.HeldOutUntil < next) next = peer.HeldOutUntil;
         }
 
         _timers.Arm(TotemTimer.HoldDown, next);
@@ -159,9 +159,9 @@ public sealed partial class TotemNode
     /// <summary>Updates flap damping when a new ring is installed, by checking which memberships ended and how long they lasted.</summary>
     /// <remarks>Only the majority of the old ring counts flaps, because a node that lost all its peers is itself the one that flaps. Only unreachable nodes
     /// count, because a membership that ended in a merge does not indicate faulty links.</remarks>
-    private void NoteMemberships(Instant now, ITotemEffects effects)
+    private void UpdateFlapDamping(Instant now, ITotemEffects effects)
     {
-        var isLargerPart = 2 * (_members & _commit.Members).Count > _members.Count;
+        var isMajority = 2 * (_members & _commit.Members).Count > _members.Count;
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
@@ -171,8 +171,8 @@ public sealed partial class TotemNode
             if (isMember || peer.MemberSince == Instant.Never) continue;
             var lasted = now - peer.MemberSince;
             peer.MemberSince = Instant.Never;
-            if (lasted >= HoldDown.Forgiven) peer.HoldDown.Reset();
-            else if (lasted < HoldDown.ShortMembership && isLargerPart && !peer.IsReachable && !peer.HasLeft) HoldOut(now, i, peer.HoldDown.Strike(now), effects);
+            if (lasted >= HoldDown.StableMembership) peer.HoldDown.Reset();
+            else if (lasted < HoldDown.ShortMembership && isMajority && !peer.IsReachable && !peer.HasLeft) HoldOut(now, i, peer.HoldDown.RecordFlap(now), effects);
         }
     }
 
@@ -185,19 +185,19 @@ public sealed partial class TotemNode
         var heldOut = isRead ? map.Translate(reader.UInt64()) : NodeSet.Empty;
         if (!reader.IsComplete || !members.Contains(position) || ring.Sequence > RingSequenceLimit)
         {
-            Malformed(position, "announce", effects);
+            ReportMalformed(position, "announce", effects);
             return;
         }
 
         var peer = _peers[position];
         if (peer.Ring.Sequence > ring.Sequence) return;
         (peer.Ring, peer.RingMembers, peer.IsGathering, peer.HoldsOutSelf) = (ring, members, false, heldOut.Contains(_self));
-        SawRingSequence(ring.Sequence, effects);
-        if (State == TotemState.Gather) ForgetJoin(now, position, effects);
+        ObserveRingSequence(ring.Sequence, effects);
+        if (State == TotemState.Gather) DiscardJoin(now, position, effects);
         if (State != TotemState.Operational) return;
 
         // A member that announces a later ring has left this ring, and its Joins did not reach this node.
-        if (_members.Contains(position) && _memberBoots[position] == peer.Boot && ring.Sequence > _ring.Sequence)
+        if (_members.Contains(position) && _memberIncarnations[position] == peer.Incarnation && ring.Sequence > _ring.Sequence)
             EnterGather(now, GatherReason.NewInformation, position, effects);
         else ReconsiderMerge(now);
     }
@@ -225,7 +225,7 @@ public sealed partial class TotemNode
         writer.UInt64(_heldOut.Bits);
         effects.Send(outside, _packet.AsSpan(0, writer.Length));
         effects.Flush();
-        _timers.Arm(TotemTimer.Announce, now + AnnouncePace);
+        _timers.Arm(TotemTimer.Announce, now + AnnounceInterval);
     }
 
     /// <summary>Arms or cancels the merge timer. A merge starts after it has been beneficial for a settling period, which is skipped if the merged ring would contain all configured nodes.</summary>
@@ -253,7 +253,7 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Increases the merge backoff if a merge left the membership unchanged. A connectivity change resets the backoff.</summary>
-    private void NoteMergeResult(Instant now)
+    private void UpdateMergeBackoff(Instant now)
     {
         if (!_isMerging) return;
         _isMerging = false;
@@ -266,7 +266,7 @@ public sealed partial class TotemNode
         _mergeBackoff = MergeBackoff.After(_mergeBackoff);
         foreach (var peer in _peers)
         {
-            if (peer.IsGathering) peer.RebuffedUntil = now + MergeBackoff.Min;
+            if (peer.IsGathering) peer.IgnoreJoinsUntil = now + MergeBackoff.Min;
         }
     }
 
@@ -293,11 +293,11 @@ public sealed partial class TotemNode
         {
             foreach (var right in candidates)
             {
-                if (left < right && HearEachOther(now, left, right)) _matrix.Connect(left, right);
+                if (left < right && HaveMutualContact(now, left, right)) _matrix.Connect(left, right);
             }
         }
 
-        predicted = _cliques.Of(_self, candidates, _matrix);
+        predicted = _cliques.MembershipOf(_self, candidates, _matrix);
         if (predicted == _members) return false;
         foreach (var member in predicted)
         {
@@ -320,11 +320,11 @@ public sealed partial class TotemNode
         return peer.IsGathering || peer.RingMembers.IsEmpty ? NodeSet.Of(position) : peer.RingMembers;
     }
 
-    private bool HearEachOther(Instant now, int left, int right)
+    private bool HaveMutualContact(Instant now, int left, int right)
     {
         var (first, second) = (RowOf(now, left), RowOf(now, right));
-        if (first is { } mine && !mine.Contains(right)) return false;
-        if (second is { } theirs && !theirs.Contains(left)) return false;
+        if (first is { } leftRow && !leftRow.Contains(right)) return false;
+        if (second is { } rightRow && !rightRow.Contains(left)) return false;
         return first is not null || second is not null || RingOf(left).Contains(right);
     }
 

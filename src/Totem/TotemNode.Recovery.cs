@@ -9,9 +9,9 @@ public sealed partial class TotemNode
     private const int QuietVisitsToInstall = 3;
 
     private readonly SortedSet<ulong> _recoveryQueue = [];
-    private MessageWindow _forming;
-    private NodeSet _companions;
-    private NodeSet _owed;
+    private MessageWindow _newRingWindow;
+    private NodeSet _transitionalMembers;
+    private NodeSet _obligations;
     private Seq _regularEnd;
     private int _quietVisits;
     private Seq _installSeq;
@@ -24,18 +24,18 @@ public sealed partial class TotemNode
         _stuckSince = default;
         _installSeq = Seq.None;
         _flow.Reset();
-        _companions = Companions();
+        _transitionalMembers = FindTransitionalMembers();
         PlanRecovery(effects);
     }
 
     /// <summary>Returns the transitional members: the members of the new ring whose old ring id equals this node's. Having been in this node's old ring is not sufficient.</summary>
-    private NodeSet Companions()
+    private NodeSet FindTransitionalMembers()
     {
         var set = NodeSet.Of(_self);
         if (_ring == RingId.None) return set;
         foreach (var member in _commit.Members)
         {
-            if (_commit.State(member).Old == _ring) set = set.With(member);
+            if (_commit.State(member).OldRing == _ring) set = set.With(member);
         }
 
         return set;
@@ -47,7 +47,7 @@ public sealed partial class TotemNode
         _recoveryQueue.Clear();
         var (low, high, best) = (_window.Aru, Seq.None, _self);
         _regularEnd = Seq.None;
-        foreach (var member in _companions)
+        foreach (var member in _transitionalMembers)
         {
             var state = _commit.State(member);
             if (state.Aru < low) low = state.Aru;
@@ -67,15 +67,15 @@ public sealed partial class TotemNode
             if (_window.Contains(seq)) _recoveryQueue.Add(seq.Value);
         }
 
-        if (_companions.Count == 1) _recoveryQueue.Clear();
-        effects.Fact(new TotemFact.Recovering(_commit.Ring, _ring, _recoveryQueue.Count));
+        if (_transitionalMembers.Count == 1) _recoveryQueue.Clear();
+        effects.LogEvent(new TotemLogEvent.Recovering(_commit.Ring, _ring, _recoveryQueue.Count));
     }
 
-    private void TakeRecovered(in DataFrame wrapper)
+    private void StoreRecoveredFrame(in DataFrame wrapper)
     {
-        var inner = DataFrame.Trusted(wrapper.Body);
+        var inner = DataFrame.FromValidated(wrapper.Body);
         if (inner.Ring != _ring || _ring == RingId.None) return;
-        if (!_nodes.TryPosition(inner.Sender, out var sender) || !_members.Contains(sender)) return;
+        if (!_nodes.TryGetPosition(inner.Sender, out var sender) || !_members.Contains(sender)) return;
 
         // The frame is kept even if this recovery fails, so that the next recovery does not need it again.
         if (sender != _self) _window.TryAdd(inner.Seq, inner.Bytes);
@@ -97,8 +97,8 @@ public sealed partial class TotemNode
         // From the third quiet visit on, it installs the ring as soon as the retransmissions are stable.
         _quietVisits = _token.RecoveringNode == default ? _quietVisits + 1 : 0;
         if (_quietVisits == QuietVisitsToComplete) _installSeq = _token.Seq;
-        if (_quietVisits >= QuietVisitsToComplete && _forming.Aru >= _installSeq) _owed |= _companions | OwedByCompanions();
-        if (_quietVisits >= QuietVisitsToInstall && stable >= _installSeq && _forming.Aru >= _installSeq) Install(now, effects);
+        if (_quietVisits >= QuietVisitsToComplete && _newRingWindow.Aru >= _installSeq) _obligations |= _transitionalMembers | TransitionalObligations();
+        if (_quietVisits >= QuietVisitsToInstall && stable >= _installSeq && _newRingWindow.Aru >= _installSeq) Install(now, effects);
     }
 
     private int ResendOldRing(int allowance, ITotemEffects effects)
@@ -114,7 +114,7 @@ public sealed partial class TotemNode
             _token.Seq = _token.Seq.Next;
             DataFrame.WriteHeader(buffer.Bytes, DataFrame.EncapsulatedFlag, _options.Self, _commit.Ring, _token.Seq, 0);
             original.CopyTo(buffer.Bytes.AsSpan(DataFrame.HeaderBytes));
-            _forming.Put(_token.Seq, buffer, length);
+            _newRingWindow.Put(_token.Seq, buffer, length);
             effects.Send(_commit.Members, buffer.Bytes.AsSpan(0, length));
             Counters.FramesSent++;
             sent += length;
@@ -124,36 +124,36 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Marks received encapsulating frames as delivered, because their contents are extracted on arrival. This frees window space, so a recovery can be larger than one window.</summary>
-    private void PassOverRecovered()
+    private void SkipEncapsulatedFrames()
     {
-        while (_forming.Delivered < _forming.Aru && DataFrame.Trusted(_forming[_forming.Delivered.Next]).IsEncapsulated)
-            _forming.MarkDelivered(_forming.Delivered.Next);
+        while (_newRingWindow.Delivered < _newRingWindow.Aru && DataFrame.FromValidated(_newRingWindow[_newRingWindow.Delivered.Next]).IsEncapsulated)
+            _newRingWindow.MarkDelivered(_newRingWindow.Delivered.Next);
     }
 
-    private NodeSet OwedByCompanions()
+    private NodeSet TransitionalObligations()
     {
-        var owed = NodeSet.Empty;
-        foreach (var member in _companions) owed |= _commit.State(member).Owed;
-        return owed;
+        var obligations = NodeSet.Empty;
+        foreach (var member in _transitionalMembers) obligations |= _commit.State(member).Obligations;
+        return obligations;
     }
 
     /// <summary>Forms and installs a singleton ring, which needs no commit token rotation and no retransmission.</summary>
-    private void FormAlone(Instant now, RingId ring, ITotemEffects effects)
+    private void FormSingletonRing(Instant now, RingId ring, ITotemEffects effects)
     {
         _commit.Begin(ring);
-        _commit.AddMember(_self, _boot, _epoch, NodeSet.Of(_self));
-        _commit.SetState(_self, OwnState(now));
+        _commit.AddMember(_self, _incarnation, _gatherEpoch, NodeSet.Of(_self));
+        _commit.SetState(_self, LocalOldRingState(now));
         foreach (var timer in GatherTimers) _timers.Cancel(timer);
-        SawRingSequence(ring.Sequence, effects);
+        ObserveRingSequence(ring.Sequence, effects);
         _tokenSeq = 0;
         _passedAt = null;
         _previousAru = _previousSeq = Seq.None;
         EnterRecovery(now, effects);
-        MakeFirstToken();
+        CreateFirstToken();
         effects.RingConfirmed(ring, now);
         Install(now, effects);
-        Hold(now, Instant.Never);
-        if (!_queue.IsEmpty) UseHeld(now, mayLinger: true, effects);
+        HoldToken(now, Instant.Never);
+        if (!_queue.IsEmpty) SendWithHeldToken(now, mayLinger: true, effects);
     }
 
     /// <summary>Installs the new ring. Delivers, in this order: the remaining messages of the old regular view, the transitional view, the transitional messages, and the new regular view.</summary>
@@ -163,10 +163,10 @@ public sealed partial class TotemNode
         var old = _view;
         if (old is not null)
         {
-            DeliverRegularRest(effects);
+            DeliverRemainingRegular(effects);
             var transitional = TransitionalView(old);
             effects.InstallView(transitional);
-            DeliverTransitional(_companions | _owed | OwedByCompanions(), effects);   // add the local obligations again: an older release forwards only the nodes in its own table
+            DeliverTransitional(_transitionalMembers | _obligations | TransitionalObligations(), effects);   // add the local obligations again: an older release forwards only the nodes in its own table
             old = transitional;
         }
 
@@ -180,12 +180,12 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Delivers old-ring frames in the old regular view, up to the first gap or the first safe frame that no transitional member has delivered. All transitional members stop at the same frame.</summary>
-    private void DeliverRegularRest(ITotemEffects effects)
+    private void DeliverRemainingRegular(ITotemEffects effects)
     {
         while (_window.Delivered < _window.Aru)
         {
             var seq = _window.Delivered.Next;
-            var frame = DataFrame.Trusted(_window[seq]);
+            var frame = DataFrame.FromValidated(_window[seq]);
             if (frame.IsSafe && seq > _regularEnd) break;
             _window.MarkDelivered(seq);
             DeliverFrame(frame, effects);
@@ -198,10 +198,10 @@ public sealed partial class TotemNode
         for (var seq = _window.Delivered.Next; seq <= _window.High; seq = seq.Next)
         {
             if (!_window.Contains(seq)) continue;
-            var frame = DataFrame.Trusted(_window[seq]);
-            var isBehindGap = seq > _window.Aru;
+            var frame = DataFrame.FromValidated(_window[seq]);
+            var isAfterGap = seq > _window.Aru;
             _window.MarkDelivered(seq);
-            if (!isBehindGap || senders.Contains(_nodes.Position(frame.Sender))) DeliverFrame(frame, effects);
+            if (!isAfterGap || senders.Contains(_nodes.Position(frame.Sender))) DeliverFrame(frame, effects);
         }
     }
 
@@ -209,22 +209,22 @@ public sealed partial class TotemNode
     {
         _queue.Rewind();
         foreach (var reassembly in _reassembly) reassembly.Reset();
-        NoteMemberships(now, effects);
-        NoteMergeResult(now);
+        UpdateFlapDamping(now, effects);
+        UpdateMergeBackoff(now);
         _ring = _commit.Ring;
         _members = _commit.Members;
         foreach (var member in _members)
         {
-            _memberBoots[member] = _commit.Boot(member);
+            _memberIncarnations[member] = _commit.Incarnation(member);
             _memberEpochs[member] = _commit.Epoch(member);
             _peers[member].IsGathering = _peers[member].HoldsOutSelf = false;
         }
 
-        (_window, _forming) = (_forming, _window);
-        _forming.Clear();
+        (_window, _newRingWindow) = (_newRingWindow, _window);
+        _newRingWindow.Clear();
         _recoveryQueue.Clear();
-        _owed = NodeSet.Empty;
-        _heldOut = IsAlone ? NodeSet.Empty : HeldOutByMembers();
+        _obligations = NodeSet.Empty;
+        _heldOut = IsSingleton ? NodeSet.Empty : HeldOutByMembers();
         _lastOwnSeq = Seq.None;
         _stuckSince = default;
         _isInstalledByAll = false;
@@ -235,29 +235,29 @@ public sealed partial class TotemNode
 
     private View TransitionalView(View old)
     {
-        var members = Members(_companions, _memberBoots);
+        var members = ToViewMembers(_transitionalMembers, _memberIncarnations);
         ViewMember[] left = [.. old.Members.Except(members)];
-        return new View(new ViewId(_commit.Ring, _ring), members, old.Id, [], left) { LeftCleanly = [.. left.Where(HasSaidGoodbyeHere)] };
+        return new View(new ViewId(_commit.Ring, _ring), members, old.Id, [], left) { LeftCleanly = [.. left.Where(HasAnnouncedLeave)] };
     }
 
-    private bool HasSaidGoodbyeHere(ViewMember member)
+    private bool HasAnnouncedLeave(ViewMember member)
     {
         var peer = _peers[_nodes.Position(member.Node)];
-        return peer.HasLeft && peer.Boot == member.Boot;
+        return peer.HasLeft && peer.Incarnation == member.Incarnation;
     }
 
     private View RegularView(View? transitional)
     {
-        var members = Members(_members, _memberBoots);
+        var members = ToViewMembers(_members, _memberIncarnations);
         IEnumerable<ViewMember> joined = transitional is null ? members : members.Except(transitional.Members);
         return new View(ViewId.Regular(_ring), members, transitional?.Id, [.. joined], []);
     }
 
-    private ViewMember[] Members(NodeSet set, ulong[] boots)
+    private ViewMember[] ToViewMembers(NodeSet set, ulong[] incarnations)
     {
         var members = new ViewMember[set.Count];
         var i = 0;
-        foreach (var position in set) members[i++] = new ViewMember(_nodes[position], boots[position]);
+        foreach (var position in set) members[i++] = new ViewMember(_nodes[position], incarnations[position]);
         return members;
     }
 

@@ -20,8 +20,8 @@ public sealed partial class TotemNode
     private Seq _requestLimit;
     private Instant _lastTokenAt;
     private Instant? _passedAt;
-    private (RingId Ring, Instant At) _handled;   // the ring and arrival time of the last accepted token
-    private Instant _handledBefore;               // the arrival time of the last token of the ring before that
+    private (RingId Ring, Instant At) _lastToken;   // the ring and arrival time of the last accepted token
+    private Instant _previousRingTokenAt;               // the arrival time of the last token of the ring before that
     private bool _wasBusy;
     private TimeSpan _rotation;
     private TimeSpan _retransmitAfter;
@@ -29,7 +29,7 @@ public sealed partial class TotemNode
     private Seq _stuckAru;
     private Instant _stuckSince;
 
-    private MessageWindow TokenWindow => State == TotemState.Recovery ? _forming : _window;
+    private MessageWindow TokenWindow => State == TotemState.Recovery ? _newRingWindow : _window;
 
     private NodeSet TokenMembers => State == TotemState.Recovery ? _commit.Members : _members;
 
@@ -37,73 +37,73 @@ public sealed partial class TotemNode
     {
         if (!_incoming.TryRead(packet))
         {
-            Malformed(peer, "token", effects);
+            ReportMalformed(peer, "token", effects);
             return;
         }
 
-        var isMine = (State == TotemState.Operational && _incoming.Ring == _ring) || (State == TotemState.Recovery && _incoming.Ring == _commit.Ring);
-        if (!isMine || _incoming.TokenSeq <= _tokenSeq)
+        var isCurrentRing = (State == TotemState.Operational && _incoming.Ring == _ring) || (State == TotemState.Recovery && _incoming.Ring == _commit.Ring);
+        if (!isCurrentRing || _incoming.TokenSeq <= _tokenSeq)
         {
             Counters.TokensDropped++;
             return;
         }
 
-        if (peer != Predecessor(TokenMembers) || !IsMemberOrNobody(_incoming.AruNode) || !IsMemberOrNobody(_incoming.RecoveringNode))
+        if (peer != Predecessor(TokenMembers) || !IsMemberOrNone(_incoming.AruNode) || !IsMemberOrNone(_incoming.RecoveringNode))
         {
-            Malformed(peer, "token is not from the predecessor, or names non-members", effects);
+            ReportMalformed(peer, "token is not from the predecessor, or names non-members", effects);
             return;
         }
 
         if (Seq.Distance(TokenWindow.Released, _incoming.Seq) > (ulong)_options.WindowFrames)
         {
-            Malformed(peer, "token sequence number is beyond the receive window", effects);
+            ReportMalformed(peer, "token sequence number is beyond the receive window", effects);
             return;
         }
 
         if (_incoming.Seq < TokenWindow.High)
         {
             // A node assigned sequence numbers without holding the token, so any further number on this ring could be a duplicate.
-            Malformed(peer, "token sequence number is lower than that of a received frame", effects);
+            ReportMalformed(peer, "token sequence number is lower than that of a received frame", effects);
             EnterGather(now, GatherReason.NewInformation, peer, effects);
             return;
         }
 
         Counters.TokensReceived++;
-        NoteHandled(now, _incoming.Ring);
+        RecordTokenArrival(now, _incoming.Ring);
         _token.CopyFrom(_incoming);
         _token.HeldOut = _predecessorTable.Translate(_token.HeldOut.Bits);
         _token.HeldOutSoFar = _predecessorTable.Translate(_token.HeldOutSoFar.Bits);
         _tokenSeq = _token.TokenSeq;
         _timers.Cancel(TotemTimer.TokenRetransmit);
         _timers.Cancel(TotemTimer.HoldCancel);
-        _hasAsked = false;
+        _hasRequestedToken = false;
         _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
         MeasureRotation(now);
         _isInstalledByAll = State == TotemState.Operational;
         if (_passedAt is { } passed) effects.RingConfirmed(_token.Ring, passed);
-        Visit(now, effects);
+        ProcessTokenVisit(now, effects);
     }
 
     /// <summary>Returns the last time this node handled a token of any ring other than the given one, including rings that it never installed. Returns zero if there was none since startup.</summary>
-    public Instant LastTokenBefore(RingId ring) => _handled.Ring == ring ? _handledBefore : _handled.At;
+    public Instant LastTokenBefore(RingId ring) => _lastToken.Ring == ring ? _previousRingTokenAt : _lastToken.At;
 
-    private void NoteHandled(Instant now, RingId ring)
+    private void RecordTokenArrival(Instant now, RingId ring)
     {
-        if (_handled.Ring != ring) _handledBefore = _handled.At;
-        _handled = (ring, now);
+        if (_lastToken.Ring != ring) _previousRingTokenAt = _lastToken.At;
+        _lastToken = (ring, now);
     }
 
-    private bool IsMemberOrNobody(NodeId node) => node == default || (_nodes.TryPosition(node, out var position) && TokenMembers.Contains(position));
+    private bool IsMemberOrNone(NodeId node) => node == default || (_nodes.TryGetPosition(node, out var position) && TokenMembers.Contains(position));
 
     /// <summary>Processes one token visit: serves and adds retransmission requests, continues recovery, sends new frames, updates the aru, forwards or holds the token, and delivers.</summary>
-    private void Visit(Instant now, ITotemEffects effects)
+    private void ProcessTokenVisit(Instant now, ITotemEffects effects)
     {
         // Safe delivery rule of TOCS'95: a frame is stable once the token's aru has covered it on two successive visits.
         var stable = _token.Aru < _previousAru ? _token.Aru : _previousAru;
         _requestLimit = _options.PostTokenBytes > 0 ? _previousSeq : _token.Seq;
-        if (State == TotemState.Recovery) PassOverRecovered();
+        if (State == TotemState.Recovery) SkipEncapsulatedFrames();
         TokenWindow.Release(stable);
-        if (LeavesOutWhoDoesNotReceive(now, effects)) return;
+        if (GatherIfMemberFailsToReceive(now, effects)) return;
 
         var sent = ServeRequests(effects);
         RequestMissing();
@@ -129,10 +129,10 @@ public sealed partial class TotemNode
             _token.LastSender = _options.Self;
             _token.IdleRotations = 0;
         }
-        else if (!isQuiet || _isWanted) _token.IdleRotations = 0;
+        else if (!isQuiet || _isTokenRequested) _token.IdleRotations = 0;
         else if (_token.LastSender == _options.Self && _token.IdleRotations < byte.MaxValue) _token.IdleRotations++;
 
-        _isWanted = false;
+        _isTokenRequested = false;
         FinishVisit(now, sent + newBytes, tail, effects);
     }
 
@@ -141,10 +141,10 @@ public sealed partial class TotemNode
         _token.FlowBytes = _flow.FlowAfter(_token.FlowBytes, sent);
         _token.BacklogBytes = _flow.BacklogAfter(_token.BacklogBytes, _queue.Bytes);
         UpdateAru(tail);
-        if (MayHold()) Hold(now, now + HoldTime);
+        if (MayHold()) HoldToken(now, now + HoldTime);
         else if (MayLinger())
         {
-            Hold(now, now + HoldTime);
+            HoldToken(now, now + HoldTime);
             Linger(now);
         }
         else
@@ -164,7 +164,7 @@ public sealed partial class TotemNode
     private bool MayHold() =>
         State == TotemState.Operational
         && _queue.IsEmpty
-        && (IsAlone || (_token.LastSender == _options.Self && _token.IdleRotations >= IdleRotationsToHold));
+        && (IsSingleton || (_token.LastSender == _options.Self && _token.IdleRotations >= IdleRotationsToHold));
 
     private bool MaySendNew() =>
         !_queue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.WindowFrames / 2;
@@ -214,7 +214,7 @@ public sealed partial class TotemNode
         var window = TokenWindow;
         if (window.Aru >= _requestLimit) return;
         var after = window.Aru;
-        while (window.TryMissing(after, _requestLimit, out var missing))
+        while (window.TryFindMissing(after, _requestLimit, out var missing))
         {
             if (!IsRequested(missing) && !_token.TryAddRequest(missing)) return;
             after = new Seq(missing.First.Value + (ulong)missing.Count - 1);
@@ -225,8 +225,8 @@ public sealed partial class TotemNode
     {
         for (var i = 0; i < _token.RequestCount; i++)
         {
-            var asked = _token.Request(i);
-            if (asked.First <= range.First && asked.First.Value + (ulong)asked.Count >= range.First.Value + (ulong)range.Count) return true;
+            var requested = _token.Request(i);
+            if (requested.First <= range.First && requested.First.Value + (ulong)requested.Count >= range.First.Value + (ulong)range.Count) return true;
         }
 
         return false;
@@ -242,14 +242,14 @@ public sealed partial class TotemNode
         var tailBytes = Math.Min(_options.PostTokenBytes, sent);
         var seq = before.Next;
         var early = sent - tailBytes;
-        for (; seq <= _token.Seq && early > 0 && !IsAlone; seq = seq.Next)
+        for (; seq <= _token.Seq && early > 0 && !IsSingleton; seq = seq.Next)
         {
             var frame = _window[seq];
             effects.Send(_members, frame);
             early -= frame.Length;
         }
 
-        if (seq <= _token.Seq && !IsAlone) tail = seq;
+        if (seq <= _token.Seq && !IsSingleton) tail = seq;
         return sent;
     }
 
@@ -279,11 +279,11 @@ public sealed partial class TotemNode
     {
         var aru = TokenWindow.Aru;
         if (tail != Seq.None && aru >= tail) aru = new Seq(tail.Value - 1);
-        var noOne = default(NodeId);
-        if (aru < _token.Aru || _token.AruNode == _options.Self || _token.AruNode == noOne)
+        var none = default(NodeId);
+        if (aru < _token.Aru || _token.AruNode == _options.Self || _token.AruNode == none)
         {
             _token.Aru = aru < _token.Seq ? aru : _token.Seq;
-            _token.AruNode = _token.Aru == _token.Seq ? noOne : _options.Self;
+            _token.AruNode = _token.Aru == _token.Seq ? none : _options.Self;
         }
     }
 
@@ -304,11 +304,11 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Sends the stored token or commit token, and arms the timer that retransmits it until there is a sign of progress.</summary>
-    private void SendStoredToken(Instant again, ITotemEffects effects)
+    private void SendStoredToken(Instant retransmitAt, ITotemEffects effects)
     {
         effects.SendTo(_tokenTarget, _tokenPacket.AsSpan(0, _tokenPacketLength));
         effects.Flush();
-        _timers.Arm(TotemTimer.TokenRetransmit, again);
+        _timers.Arm(TotemTimer.TokenRetransmit, retransmitAt);
     }
 
     private TimeSpan RetransmitStart
@@ -360,7 +360,7 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Enters Gather and returns true if another member has kept the aru from advancing for too long. The other members make this decision, not the failing one (deviation D9).</summary>
-    private bool LeavesOutWhoDoesNotReceive(Instant now, ITotemEffects effects)
+    private bool GatherIfMemberFailsToReceive(Instant now, ITotemEffects effects)
     {
         if (_token.AruNode == default || _token.Aru != _stuckAru || _stuckSince == default)
         {
@@ -369,22 +369,22 @@ public sealed partial class TotemNode
             return false;
         }
 
-        if (now - _stuckSince < FailToReceive || _token.AruNode == _options.Self) return false;
+        if (now - _stuckSince < FailToReceiveTimeout || _token.AruNode == _options.Self) return false;
         EnterGather(now, GatherReason.FailedToReceive, _nodes.Position(_token.AruNode), effects);
         return true;
     }
 
     /// <summary>On entering Gather for any reason, excludes a member that has blocked the aru. Every member that saw the blockage must exclude the same node, or the clique rule could drop a healthy member that detected it instead.</summary>
-    private void HoldOutWhoDoesNotReceive(Instant now, ITotemEffects effects)
+    private void HoldOutMemberFailingToReceive(Instant now, ITotemEffects effects)
     {
         var (since, node) = (_stuckSince, _token.AruNode);
         _stuckSince = default;
-        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default || _lastTokenAt - since < FailToReceive - _options.Token) return;
-        if (node == default || node == _options.Self || !_nodes.TryPosition(node, out var peer)) return;
-        effects.Fact(new TotemFact.FailedToReceive(node, _token.Aru));
+        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default || _lastTokenAt - since < FailToReceiveTimeout - _options.Token) return;
+        if (node == default || node == _options.Self || !_nodes.TryGetPosition(node, out var peer)) return;
+        effects.LogEvent(new TotemLogEvent.FailedToReceive(node, _token.Aru));
         _peers[peer].IsFailed = true;
-        HoldOut(now, peer, _peers[peer].HoldDown.Deaf(now), effects);
+        HoldOut(now, peer, _peers[peer].HoldDown.RecordReceiveFailure(now), effects);
     }
 
-    private TimeSpan FailToReceive => _options.Token * 3;
+    private TimeSpan FailToReceiveTimeout => _options.Token * 3;
 }

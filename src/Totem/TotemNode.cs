@@ -12,7 +12,7 @@ public sealed partial class TotemNode
     private TotemOptions _options;
     private NodeTable _nodes;
     private int _self;
-    private readonly ulong _boot;
+    private readonly ulong _incarnation;
     private KnownPeer[] _peers;
     private readonly TimerTable _timers = new();
     private readonly FramePool _pool = new();
@@ -25,7 +25,7 @@ public sealed partial class TotemNode
     private RingId _ring;
     private View? _view;
     private NodeSet _members;
-    private ulong[] _memberBoots = new ulong[NodeTable.Max];
+    private ulong[] _memberIncarnations = new ulong[NodeTable.Max];
     private uint[] _memberEpochs = new uint[NodeTable.Max];
     private MessageWindow _window;
 
@@ -38,26 +38,26 @@ public sealed partial class TotemNode
 
     /// <summary>Creates a node that is inactive until <see cref="Start"/> is called.</summary>
     /// <param name="options">The ring settings.</param>
-    /// <param name="boot">The short id of this incarnation, which must never be reused.</param>
+    /// <param name="incarnation">The short id of this incarnation, which must never be reused.</param>
     /// <param name="ringSequence">The highest ring sequence number that an earlier incarnation may have used.</param>
     /// <param name="reservedUpTo">The highest ring sequence number already durably reserved for this incarnation.</param>
     /// <param name="frameBytes">The size of the largest packet that the link layer sends in one datagram.</param>
-    public TotemNode(TotemOptions options, ulong boot, ulong ringSequence, ulong reservedUpTo, int frameBytes)
+    public TotemNode(TotemOptions options, ulong incarnation, ulong ringSequence, ulong reservedUpTo, int frameBytes)
     {
         _options = options;
         _nodes = options.Nodes;
         _self = _nodes.Position(options.Self);
-        _boot = boot;
+        _incarnation = incarnation;
         _peers = new KnownPeer[_nodes.Count];
         for (var i = 0; i < _peers.Length; i++) _peers[i] = new KnownPeer();
-        _peers[_self].Boot = boot;
+        _peers[_self].Incarnation = incarnation;
         _queue = new SendQueue(options.QueueBytesMax);
         _flow = new FlowControl(options.WindowBytes, options.VisitBytes);
         _cliques = new Cliques(_nodes.Count, options.Votes);
         _window = new MessageWindow(options.WindowFrames, _pool);
-        _forming = new MessageWindow(options.WindowFrames, _pool);
-        _join = new JoinMessage(_nodes);
-        _received = new JoinMessage(_nodes);
+        _newRingWindow = new MessageWindow(options.WindowFrames, _pool);
+        _localJoin = new JoinMessage(_nodes);
+        _receivedJoin = new JoinMessage(_nodes);
         _commit = new CommitToken(_nodes);
         _receivedCommit = new CommitToken(_nodes);
         _joins = new JoinState[_nodes.Count];
@@ -91,7 +91,7 @@ public sealed partial class TotemNode
 
     private bool IsRunning { get; set; }
 
-    private bool IsAlone => _members.Count == 1;
+    private bool IsSingleton => _members.Count == 1;
 
     /// <summary>Starts the protocol by entering Gather to form the first ring.</summary>
     public void Start(Instant now, ITotemEffects effects)
@@ -103,10 +103,10 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Handles an authenticated packet from a peer.</summary>
-    public void OnPacket(Instant now, NodeId from, BootId boot, ReadOnlySpan<byte> packet, ITotemEffects effects)
+    public void OnPacket(Instant now, NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
-        if (!IsRunning || HasSaidGoodbye || !_nodes.TryPosition(from, out var peer) || peer == _self) return;
-        if (packet.IsEmpty || _peers[peer].Boot != boot.Short) return;
+        if (!IsRunning || HasSentLeave || !_nodes.TryGetPosition(from, out var peer) || peer == _self) return;
+        if (packet.IsEmpty || _peers[peer].Incarnation != incarnation.Short) return;
         switch ((PacketKind)packet[0])
         {
             case PacketKind.Token: OnToken(now, peer, packet[1..], effects); break;
@@ -116,7 +116,7 @@ public sealed partial class TotemNode
             case PacketKind.Leave: OnLeave(now, peer, packet[1..], effects); break;
             case PacketKind.Announce: OnAnnounce(now, peer, packet[1..], effects); break;
             case PacketKind.HoldCancel: OnHoldCancel(now, peer, packet[1..], effects); break;
-            default: Malformed(peer, "unknown packet kind", effects); break;
+            default: ReportMalformed(peer, "unknown packet kind", effects); break;
         }
 
         CheckInvariants();
@@ -126,48 +126,48 @@ public sealed partial class TotemNode
     public void OnTick(Instant now, ITotemEffects effects)
     {
         if (!IsRunning || _timers.Earliest > now) return;
-        if (_timers.TryTake(TotemTimer.TokenLoss, now)) OnTokenLoss(now, effects);
-        if (_timers.TryTake(TotemTimer.TokenRetransmit, now)) OnTokenRetransmit(now, effects);
-        if (_timers.TryTake(TotemTimer.Hold, now)) ReleaseHeld(now, effects);
-        if (_timers.TryTake(TotemTimer.Linger, now)) ReleaseHeld(now, effects);
-        if (_timers.TryTake(TotemTimer.HoldCancel, now)) AskForToken(now, effects);
-        if (_timers.TryTake(TotemTimer.Join, now)) OnJoinTimer(now, effects);
-        if (_timers.TryTake(TotemTimer.Consensus, now)) OnConsensusTimer(now, effects);
-        if (_timers.TryTake(TotemTimer.HoldDown, now)) OnHoldDownTimer(now, effects);
-        if (_timers.TryTake(TotemTimer.Settle, now)) OnSettleTimer(now, effects);
-        if (_timers.TryTake(TotemTimer.Announce, now)) OnAnnounceTimer(now, effects);
-        if (_timers.TryTake(TotemTimer.Leave, now)) OnLeaveTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.TokenLoss, now)) OnTokenLoss(now, effects);
+        if (_timers.TryExpire(TotemTimer.TokenRetransmit, now)) OnTokenRetransmit(now, effects);
+        if (_timers.TryExpire(TotemTimer.Hold, now)) ReleaseHeldToken(now, effects);
+        if (_timers.TryExpire(TotemTimer.Linger, now)) ReleaseHeldToken(now, effects);
+        if (_timers.TryExpire(TotemTimer.HoldCancel, now)) RequestToken(now, effects);
+        if (_timers.TryExpire(TotemTimer.Join, now)) OnJoinTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.Consensus, now)) OnConsensusTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.HoldDown, now)) OnHoldDownTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.Settle, now)) OnSettleTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.Announce, now)) OnAnnounceTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.Leave, now)) OnLeaveTimer(now, effects);
         CheckInvariants();
     }
 
     /// <summary>Queues a message to be ordered at the next token visit. Call <see cref="OnSubmitted"/> after each batch of submits.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) => Submit([], payload, level, service, whoWaits);
+    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => Submit([], payload, level, service, latencyHint);
 
     /// <summary>Queues a message with an upper-layer header of at most <see cref="TotemOptions.HeaderBytesMax"/> bytes.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits = WhoWaits.Anybody) =>
-        Submit(header, payload, level, service, whoWaits, _options.MessageBytesMax);
+    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+        Submit(header, payload, level, service, latencyHint, _options.MessageBytesMax);
 
     /// <summary>Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.EssentialBytesMax"/>.</summary>
-    public SubmitResult SubmitEssential(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits) =>
-        Submit([], payload, level, service, whoWaits, TotemOptions.EssentialBytesMax);
+    public SubmitResult SubmitEssential(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint) =>
+        Submit([], payload, level, service, latencyHint, TotemOptions.EssentialBytesMax);
 
-    private SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, WhoWaits whoWaits, int bytesMax)
+    private SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint, int bytesMax)
     {
         if (!IsRunning || _isLeaving) return new SubmitResult(SubmitStatus.NotRunning, 0);
         if (payload.Length > bytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
         if (!_queue.TryAdd(_counter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
         _counter++;
-        if (whoWaits != WhoWaits.Nobody) _lastAwaited = _counter;
-        if (whoWaits == WhoWaits.Anybody) _lastAwaitedElsewhere = _counter;
+        if (latencyHint != LatencyHint.NoMemberWaits) _lastAwaited = _counter;
+        if (latencyHint == LatencyHint.AnyMemberWaits) _lastAwaitedElsewhere = _counter;
         return new SubmitResult(SubmitStatus.Accepted, _counter);
     }
 
     /// <summary>Ends a batch of submits. Sends the messages if this node holds the token, and otherwise requests the token.</summary>
     public void OnSubmitted(Instant now, ITotemEffects effects)
     {
-        if (!IsRunning || HasSaidGoodbye || _queue.IsEmpty || State != TotemState.Operational || MayWaitForNext()) return;
-        if (_isHolding) UseHeld(now, mayLinger: true, effects);
-        else if (!_timers.IsArmed(TotemTimer.HoldCancel)) ScheduleAsking(now, effects);
+        if (!IsRunning || HasSentLeave || _queue.IsEmpty || State != TotemState.Operational || MayDeferSend()) return;
+        if (_isHolding) SendWithHeldToken(now, mayLinger: true, effects);
+        else if (!_timers.IsArmed(TotemTimer.HoldCancel)) ScheduleTokenRequest(now, effects);
         CheckInvariants();
     }
 
@@ -184,21 +184,21 @@ public sealed partial class TotemNode
     public ulong HighestSequence => _ringSequenceMax;
 
     /// <summary>Ensures that all later rings have a higher sequence number than the given one, even after a restart.</summary>
-    public void OnSequence(ulong sequence, ITotemEffects effects) => SawRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
+    public void RaiseRingSequence(ulong sequence, ITotemEffects effects) => ObserveRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
 
     /// <summary>Handles a stall of this node. After a long stall its view may be outdated, so it enters Gather (deviation D15).</summary>
-    public void OnStall(Instant now, TimeSpan slept, bool isLong, ITotemEffects effects)
+    public void OnStall(Instant now, TimeSpan stall, bool isLong, ITotemEffects effects)
     {
-        if (!IsRunning || HasSaidGoodbye) return;
-        effects.Fact(new TotemFact.Stalled(slept, isLong));
+        if (!IsRunning || HasSentLeave) return;
+        effects.LogEvent(new TotemLogEvent.Stalled(stall, isLong));
         _timers.Postpone(now + StallGrace);
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }
 
     /// <summary>Forces a new ring. Used when the other members must stop relying on information from this ring and a message would not reach them in time.</summary>
-    public void OnUnheard(Instant now, ITotemEffects effects)
+    public void ForceNewRing(Instant now, ITotemEffects effects)
     {
-        if (IsRunning && !HasSaidGoodbye && !_isLeaving && State == TotemState.Operational) EnterGather(now, GatherReason.Unheard, null, effects);
+        if (IsRunning && !HasSentLeave && !_isLeaving && State == TotemState.Operational) EnterGather(now, GatherReason.Unheard, null, effects);
     }
 
     /// <summary>Sets the size of the largest packet that fits in one datagram.</summary>
@@ -220,17 +220,17 @@ public sealed partial class TotemNode
         effects.Reserve(_reserving);
     }
 
-    private void SawRingSequence(ulong sequence, ITotemEffects effects)
+    private void ObserveRingSequence(ulong sequence, ITotemEffects effects)
     {
         if (sequence <= _ringSequenceMax) return;
         _ringSequenceMax = sequence;
         EnsureReserved(effects);
     }
 
-    private void Malformed(int peer, string what, ITotemEffects effects)
+    private void ReportMalformed(int peer, string description, ITotemEffects effects)
     {
         Counters.Malformed++;
-        effects.Fact(new TotemFact.Malformed(_nodes[peer], what));
+        effects.LogEvent(new TotemLogEvent.Malformed(_nodes[peer], description));
     }
 
     private void ChangeState(TotemState to, ITotemEffects effects)
@@ -238,7 +238,7 @@ public sealed partial class TotemNode
         if (State == to) return;
         var from = State;
         State = to;
-        effects.Fact(new TotemFact.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commit.Ring : _ring));
+        effects.LogEvent(new TotemLogEvent.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commit.Ring : _ring));
     }
 
     private int Successor(NodeSet members)

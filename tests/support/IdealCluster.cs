@@ -55,10 +55,10 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
         Datagrams++;
         var buffer = _buffers.TryPop(out var free) ? free : new byte[DatagramBytesMax];
         datagram.CopyTo(buffer);
-        After(Hop, new Arrival(from, to, link, buffer, datagram.Length));
+        Schedule(Hop, new Arrival(from, to, link, buffer, datagram.Length));
     }
 
-    public void Write(NodeId node, Action written) => After(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
+    public void Write(NodeId node, Action written) => Schedule(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
 
     /// <summary>Ends all nodes, and leaves the buffers to the next cluster.</summary>
     protected void End()
@@ -67,12 +67,12 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
         foreach (var buffer in Pending.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) Spare.Push(buffer);
     }
 
-    protected override void Happen(Arrival what)
+    protected override void RunEvent(Arrival scheduledEvent)
     {
-        var host = this[what.To.Value];
-        if (host.IsUp && what.Written is { } written) written();
-        else if (host.IsUp) host.Receive(what.From, what.Link, what.Buffer.AsSpan(0, what.Length));
-        if (what.Buffer is { } buffer) _buffers.Push(buffer);
+        var host = this[scheduledEvent.To.Value];
+        if (host.IsUp && scheduledEvent.Written is { } written) written();
+        else if (host.IsUp) host.Receive(scheduledEvent.From, scheduledEvent.Link, scheduledEvent.Buffer.AsSpan(0, scheduledEvent.Length));
+        if (scheduledEvent.Buffer is { } buffer) _buffers.Push(buffer);
     }
 }
 
@@ -95,7 +95,7 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     /// <summary>The nodes that it knows.</summary>
     public NodeTable Table { get; protected set; } = table;
 
-    public BootId Boot { get; protected init; } = new(1, 999UL + id.Value);
+    public IncarnationId Boot { get; protected init; } = new(1, 999UL + id.Value);
 
     public MembershipNode Core { get; private set; } = null!;   // made by Build, before a test asks
 
@@ -120,7 +120,7 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
 
     public void Receive(NodeId from, LinkId link, ReadOnlySpan<byte> datagram)
     {
-        Core.OnDatagram(Now, link, Table.TryPosition(from, out _) ? from : null, datagram, this);
+        Core.OnDatagram(Now, link, Table.TryGetPosition(from, out _) ? from : null, datagram, this);
         Core.OnBatchEnd(Now, this);
     }
 
@@ -161,6 +161,6 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     protected void Build(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
         var quorum = new QuorumOptions { Self = id, Voters = [.. voters.Nodes(voters.All).Select(static node => new Voter(node, 1))] };
-        Core = new MembershipNode(new NodeStart(links, totem, quorum, null, new CpgOptions { Self = id }, Boot, 0, 2048, seed), ciphers);
+        Core = new MembershipNode(new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Boot, 0, 2048, seed), ciphers);
     }
 }

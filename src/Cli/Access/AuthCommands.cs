@@ -7,7 +7,7 @@ namespace Membership.Cli.Access;
 internal static class AuthCommands
 {
     // Maps each command to the gRPC method it calls. If it calls several, this is the one that requires the highest role.
-    private static readonly Dictionary<string, string> Verbs = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> MethodsByCommand = new(StringComparer.Ordinal)
     {
         ["status"] = "MembershipService/GetStatus",
         ["watch"] = "MembershipService/WatchViews",
@@ -53,57 +53,57 @@ internal static class AuthCommands
     public static Command WhoAmI(CliHost host) =>
         new Command("whoami", "Show your identity, your role and the rule that granted the role.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
-            var answer = await AskAsync(context, "", cancellationToken);
-            context.Answer(
+            var response = await QueryIdentityAsync(context, "", cancellationToken);
+            context.WriteResult(
                 json =>
                 {
-                    json.WriteString("identity", answer.Identity);
-                    json.WriteString("role", Word(answer.Role));
-                    json.WriteString("because", answer.Because);
+                    json.WriteString("identity", response.Identity);
+                    json.WriteString("role", FormatRole(response.Role));
+                    json.WriteString("because", response.Because);
                 },
-                $"{answer.Identity} has the role {Word(answer.Role)}: {answer.Because}");
+                $"{response.Identity} has the role {FormatRole(response.Role)}: {response.Because}");
             return ExitCode.Ok;
         });
 
     /// <summary>Builds <c>mbr auth can-i</c>.</summary>
     public static Command CanI(CliHost host)
     {
-        var what = new Argument<string[]>("METHOD|VERB") { Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.", Arity = ArgumentArity.OneOrMore };
-        var command = new Command("can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { what };
+        var methodOrCommand = new Argument<string[]>("METHOD|VERB") { Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.", Arity = ArgumentArity.OneOrMore };
+        var command = new Command("can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { methodOrCommand };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var method = MethodOf(string.Join(' ', parse.GetRequiredValue(what)));
-            var answer = await AskAsync(context, method, cancellationToken);
-            context.Answer(
+            var method = ResolveMethod(string.Join(' ', parse.GetRequiredValue(methodOrCommand)));
+            var response = await QueryIdentityAsync(context, method, cancellationToken);
+            context.WriteResult(
                 json =>
                 {
-                    json.WriteBoolean("allowed", answer.Allowed);
+                    json.WriteBoolean("allowed", response.Allowed);
                     json.WriteString("method", method);
-                    json.WriteString("needed", Word(answer.Needed));
-                    json.WriteString("identity", answer.Identity);
-                    json.WriteString("role", Word(answer.Role));
-                    json.WriteString("because", answer.Because);
+                    json.WriteString("needed", FormatRole(response.Needed));
+                    json.WriteString("identity", response.Identity);
+                    json.WriteString("role", FormatRole(response.Role));
+                    json.WriteString("because", response.Because);
                 },
-                $"{(answer.Allowed ? "yes" : "no")}: {method} requires the role {Word(answer.Needed)}; {answer.Identity} has the role {Word(answer.Role)} ({answer.Because})");
-            return answer.Allowed ? ExitCode.Ok : ExitCode.Denied;
+                $"{(response.Allowed ? "yes" : "no")}: {method} requires the role {FormatRole(response.Needed)}; {response.Identity} has the role {FormatRole(response.Role)} ({response.Because})");
+            return response.Allowed ? ExitCode.Ok : ExitCode.Denied;
         });
     }
 
     /// <summary>Resolves a full method name, a short method name or an mbr command to the fully qualified gRPC method name.</summary>
-    internal static string MethodOf(string text)
+    internal static string ResolveMethod(string text)
     {
-        var method = Verbs.GetValueOrDefault(text, text);
+        var method = MethodsByCommand.GetValueOrDefault(text, text);
         var slash = method.IndexOf('/', StringComparison.Ordinal);
         if (slash < 0)
-            throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"\"{text}\" is neither a gRPC method such as AdminService/SetVotes nor a command that calls one"), ("help", "mbr auth can-i --help"));
+            throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"\"{text}\" is neither a gRPC method such as AdminService/SetVotes nor a command that calls one"), ("help", "mbr auth can-i --help"));
         return method[..slash].Contains('.', StringComparison.Ordinal) ? method : $"membership.v1.{method}";
     }
 
-    private static async Task<WhoAmIResponse> AskAsync(CommandContext context, string method, CancellationToken cancellationToken)
+    private static async Task<WhoAmIResponse> QueryIdentityAsync(CommandContext context, string method, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(cancellationToken);
         return await context.WithinTimeoutAsync("reading your identity", token => daemon.CallAsync("Asking who one is", call => daemon.Admin.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
     }
 
-    private static string Word(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();
+    private static string FormatRole(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();
 }

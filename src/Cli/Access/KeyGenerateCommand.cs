@@ -21,19 +21,19 @@ internal static class KeyGenerateCommand
         command.SetAction(parse =>
         {
             var file = parse.GetRequiredValue(output);
-            var old = Merge(parse.GetValue(accepted) ?? []);
-            if (old.Count >= KeyLine.CountMax)
-                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"the {old.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyLine.CountMax} keys per cluster"), ("help", "mbr key generate --help"));
-            var key = KeyLine.Generate(ChooseId(id.Name, parse.GetValue(id), old));
-            NewFile.Write(file, Render(key, old), NewFile.Secret);
+            var oldKeys = ReadAndMergeKeys(parse.GetValue(accepted) ?? []);
+            if (oldKeys.Count >= KeyLine.CountMax)
+                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyLine.CountMax} keys per cluster"), ("help", "mbr key generate --help"));
+            var key = KeyLine.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
+            NewFile.Write(file, Render(key, oldKeys), NewFile.SecretMode);
             host.Out.WriteLine(parse.GetValue(json)
-                ? JsonText.Object(writer =>
+                ? JsonText.FormatObject(writer =>
                 {
                     writer.WriteString("file", Path.GetFullPath(file));
                     writer.WriteNumber("active", key.Id);
-                    writer.WriteArray("accepted", old, each => writer.WriteNumberValue(each.Id));
+                    writer.WriteArray("accepted", oldKeys, each => writer.WriteNumberValue(each.Id));
                 })
-                : Escape.ForTerminal($"wrote {file} (mode 0600): key {key.Id} active{Others(old)}. Copy it to every node."));
+                : Escape.ForTerminal($"wrote {file} (mode 0600): key {key.Id} active{FormatAcceptedIds(oldKeys)}. Copy it to every node."));
             return ExitCode.Ok;
         });
         return command;
@@ -44,15 +44,15 @@ internal static class KeyGenerateCommand
         "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n" +
         string.Concat(accepted.Select(static key => key.Render(isActive: false) + "\n").Prepend(active.Render(isActive: true) + "\n"));
 
-    private static int ChooseId(string option, int? asked, List<KeyLine> old)
+    private static int ChooseId(string option, int? requestedId, List<KeyLine> oldKeys)
     {
-        var id = Values.Within(option, asked ?? (old.Count == 0 ? 1 : old.Max(static key => key.Id) + 1), 1, KeyLine.IdMax);
-        return old.Exists(key => key.Id == id)
+        var id = OptionValues.RequireInRange(option, requestedId ?? (oldKeys.Count == 0 ? 1 : oldKeys.Max(static key => key.Id) + 1), 1, KeyLine.IdMax);
+        return oldKeys.Exists(key => key.Id == id)
             ? throw new CliException(ErrorCatalogue.KeyIdTaken, ("id", id))
             : id;
     }
 
-    private static List<KeyLine> Merge(string[] files)
+    private static List<KeyLine> ReadAndMergeKeys(string[] files)
     {
         var keys = new List<KeyLine>();
         foreach (var file in files)
@@ -68,6 +68,6 @@ internal static class KeyGenerateCommand
         return keys;
     }
 
-    private static string Others(List<KeyLine> old) =>
-        old.Count == 0 ? "" : $", accepted {string.Join(", ", old.Select(static key => key.Id))}";
+    private static string FormatAcceptedIds(List<KeyLine> oldKeys) =>
+        oldKeys.Count == 0 ? "" : $", accepted {string.Join(", ", oldKeys.Select(static key => key.Id))}";
 }

@@ -52,11 +52,11 @@ internal sealed record KeyLine(int Id, byte[] Secret)
 
     private static KeyLine Parse(string file, int line, string text)
     {
-        var words = text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+        var fields = text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         var secret = new byte[SecretBytes];
-        var problem = words switch
+        var problem = fields switch
         {
-            not [_, _, _] => $"expected three fields, found {Counted.Of(words.Length, "field")}",
+            not [_, _, _] => $"expected three fields, found {Plural.Format(fields.Length, "field")}",
             [var id, _, _] when !int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > IdMax =>
                 $"the key id is not a number from 1 to {IdMax}",
             [_, not ("active" or "accepted"), _] => "the state is neither active nor accepted",
@@ -66,6 +66,6 @@ internal sealed record KeyLine(int Id, byte[] Secret)
         };
         if (problem is not null)
             throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", line), ("problem", problem));
-        return new KeyLine(int.Parse(words[0], CultureInfo.InvariantCulture), secret);
+        return new KeyLine(int.Parse(fields[0], CultureInfo.InvariantCulture), secret);
     }
 }

@@ -3,8 +3,8 @@ namespace Membership.Cli.Bench;
 /// <summary>Sends timestamped messages through one daemon and measures their delivery. Limits the number of messages that it has sent but not yet read back.</summary>
 /// <remarks>If the sender waited only for receipts, it could outrun its own reader, and the daemon would disconnect that reader as too slow. Waiting for self-delivery keeps both in step.</remarks>
 /// <param name="options">The benchmark settings.</param>
-/// <param name="tally">Records statistics for the received messages.</param>
-internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IAsyncDisposable
+/// <param name="statistics">Records statistics for the received messages.</param>
+internal abstract class BenchClient(BenchOptions options, BenchStatistics statistics) : IAsyncDisposable
 {
     private readonly byte[] _payload = new byte[options.Size];
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -13,7 +13,7 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
     public Task Ready => _ready.Task;
 
     /// <summary>Statistics for the messages that this client has received.</summary>
-    public BenchTally Tally => tally;
+    public BenchStatistics Statistics => statistics;
 
     /// <summary>The number of messages sent so far.</summary>
     public uint Sent => Window.Sent;
@@ -25,7 +25,7 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
     public int ViewChanges { get; protected set; }
 
     /// <summary>How many times the daemon disconnected this reader for being too slow. Missed messages are not measured.</summary>
-    public int Cuts { get; protected set; }
+    public int SlowReaderDisconnects { get; protected set; }
 
     /// <summary>The number of messages that the daemon reported as undeliverable.</summary>
     public long Failed { get; private set; }
@@ -58,15 +58,15 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
     public virtual Task OpenAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Sends messages until <paramref name="stop"/> is cancelled.</summary>
-    public async Task LoadAsync(CancellationToken stop, CancellationToken cancellationToken)
+    public async Task GenerateLoadAsync(CancellationToken stop, CancellationToken cancellationToken)
     {
         Window.Begin();
         try
         {
             while (!stop.IsCancellationRequested)
             {
-                for (var count = await Window.NextAsync(stop); count > 0; count--)
-                    await SendAsync(Window.StampNs(0), isAfterIdle: false, cancellationToken);
+                for (var count = await Window.WaitForNextBatchAsync(stop); count > 0; count--)
+                    await SendAsync(Window.GetSendTimestampNs(0), isAfterIdle: false, cancellationToken);
             }
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -78,9 +78,9 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
     /// <summary>Sends one message immediately on an idle ring and waits for its delivery.</summary>
     public async Task SendOneAsync(CancellationToken cancellationToken)
     {
-        await Window.RoomAsync(cancellationToken);
+        await Window.WaitForCapacityAsync(cancellationToken);
         await SendAsync(options.Clock.GetTimestamp(), isAfterIdle: true, cancellationToken);
-        await Window.AllSettledAsync(cancellationToken);
+        await Window.WaitUntilAllSettledAsync(cancellationToken);
     }
 
     /// <summary>Waits until every sent message has either been delivered or failed.</summary>
@@ -99,20 +99,20 @@ internal abstract class BenchClient(BenchOptions options, BenchTally tally) : IA
     protected abstract ValueTask PostAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
     /// <summary>Signals that the benchmark can start.</summary>
-    protected void BecomeReady() => _ready.TrySetResult();
+    protected void SignalReady() => _ready.TrySetResult();
 
     /// <summary>Records an undeliverable message and stops waiting for all messages numbered below <paramref name="upTo"/>.</summary>
-    protected void Fail(string why, uint upTo)
+    protected void RecordFailure(string reason, uint upTo)
     {
         Failed++;
-        FirstFailure ??= why;
+        FirstFailure ??= reason;
         Window.Settle(upTo);
     }
 
     private ValueTask SendAsync(long sentNs, bool isAfterIdle, CancellationToken cancellationToken)
     {
-        tally.StampOf(Window.Sent, isAfterIdle, sentNs).Write(_payload);
-        Window.Take(1);
+        statistics.CreateHeader(Window.Sent, isAfterIdle, sentNs).Write(_payload);
+        Window.Reserve(1);
         return PostAsync(_payload, cancellationToken);
     }
 }

@@ -16,14 +16,14 @@ internal static class BenchCommand
     private const int SendersMax = 64;
     private const int MembersMax = 65_536;
     private const int StalledMax = 1000;
-    private static readonly TimeSpan MeasuredMin = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MeasuredMax = TimeSpan.FromHours(24);
+    private static readonly TimeSpan DurationMin = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan DurationMax = TimeSpan.FromHours(24);
 
     /// <summary>Builds <c>bench ring</c>.</summary>
-    public static Command Ring(CliHost host)
+    public static Command CreateRingCommand(CliHost host)
     {
         var command = new Command("ring", "Benchmark the raw ring: send timestamped messages, measure throughput, latency and CPU cost, and verify the message order.");
-        var load = new Load("Maximum messages per sender that are sent but not yet received back", "Messages per second for each sender");
+        var load = new LoadOptions("Maximum messages per sender that are sent but not yet received back", "Messages per second for each sender");
         var senders = new Option<string?>("--senders") { Description = "Send through several daemons on this host.", HelpName = "A.sock,B.sock,..." };
         var receiveOnly = new Option<bool>("--receive-only") { Description = "Do not send; measure the messages that other senders on this host send." };
         var idleFirst = new Option<bool>("--idle-first") { Description = "Before the load test, measure message latency on an idle ring." };
@@ -31,20 +31,20 @@ internal static class BenchCommand
             command.Options.Add(option);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var options = load.Read(parse, Sockets(context, senders.Name, parse.GetValue(senders)), parse.GetValue(receiveOnly)) with { IdleFirst = parse.GetValue(idleFirst) };
+            var options = load.Read(parse, ResolveSockets(context, senders.Name, parse.GetValue(senders)), parse.GetValue(receiveOnly)) with { IdleFirst = parse.GetValue(idleFirst) };
             if (options.ReceiveOnly && options.IdleFirst)
-                throw new CliException(ErrorCatalogue.OptionsExclude, ("option", receiveOnly.Name), ("other", idleFirst.Name));
+                throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", receiveOnly.Name), ("other", idleFirst.Name));
             return await RunAsync(context, options, null, cancellationToken);
         });
     }
 
     /// <summary>Builds <c>bench cpg</c>.</summary>
-    public static Command Cpg(CliHost host)
+    public static Command CreateCpgCommand(CliHost host)
     {
         var command = new Command("cpg", "Benchmark a process group: join it through the local daemon, send timestamped messages, measure throughput, latency and CPU cost, and verify the message order.");
-        var group = Option("--group", "The group to join.", "NAME", "bench");
+        var group = CreateOption("--group", "The group to join.", "NAME", "bench");
         var members = new Option<int>("--members") { Description = "Wait until the group has this many members before starting. Use it for runs on several nodes.", HelpName = "N", DefaultValueFactory = static _ => 1 };
-        var load = new Load("Maximum messages that are sent but not yet received back", "Messages per second");
+        var load = new LoadOptions("Maximum messages that are sent but not yet received back", "Messages per second");
         var stalled = new Option<int>("--stalled") { Description = "Add this many local members that never read, to measure their effect on the other members.", HelpName = "N" };
         var receiveOnly = new Option<bool>("--receive-only") { Description = "Do not send; measure the messages that the other members send." };
         var copies = new Option<bool>("--copies") { Description = "Copy each received message into its own object (default: read it in place, as corosync's library does)." };
@@ -54,8 +54,8 @@ internal static class BenchCommand
         {
             var options = load.Read(parse, [context.Socket], parse.GetValue(receiveOnly)) with
             {
-                Members = Values.Within(parse, members, 1, MembersMax),
-                Stalled = Values.Within(parse, stalled, 0, StalledMax),
+                Members = OptionValues.RequireInRange(parse, members, 1, MembersMax),
+                Stalled = OptionValues.RequireInRange(parse, stalled, 0, StalledMax),
                 Copies = parse.GetValue(copies),
             };
             return await RunAsync(context, options, parse.GetRequiredValue(group), cancellationToken);
@@ -65,52 +65,52 @@ internal static class BenchCommand
     private static async Task<int> RunAsync(CommandContext context, BenchOptions options, string? group, CancellationToken cancellationToken)
     {
         var report = await new Benchmark(context, options with { Clock = context.Host.Time }, group).RunAsync(cancellationToken);
-        context.Host.Out.WriteLine(context.Json ? JsonText.Object(report.Write) : report.ToText());
-        if (report.OrderError is { } broken)
-            throw new CliException(ErrorCatalogue.OrderBroken, ("detail", broken));
+        context.Host.Out.WriteLine(context.Json ? JsonText.FormatObject(report.Write) : report.ToText());
+        if (report.OrderError is { } orderError)
+            throw new CliException(ErrorCatalogue.OrderBroken, ("detail", orderError));
         if (report.Failed > 0)
             throw new CliException(ErrorCatalogue.SendFailed, ("failed", report.Failed), ("total", report.Sent), ("detail", report.FirstFailure ?? ""));
         return ExitCode.Ok;
     }
 
-    private static string[] Sockets(CommandContext context, string option, string? senders)
+    private static string[] ResolveSockets(CommandContext context, string option, string? senders)
     {
         if (senders is null)
             return [context.Socket];
         if (context.SocketOption is not null)
-            throw new CliException(ErrorCatalogue.OptionsExclude, ("option", option), ("other", CommonOptions.SocketName));
+            throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", option), ("other", CommonOptions.SocketOptionName));
         var sockets = senders.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        Values.Within("the number of --senders", sockets.Length, 1, SendersMax);
+        OptionValues.RequireInRange("the number of --senders", sockets.Length, 1, SendersMax);
         return sockets;
     }
 
-    private static Option<string> Option(string name, string description, string help, string fallback) =>
-        new(name) { Description = description, HelpName = help, DefaultValueFactory = _ => fallback };
+    private static Option<string> CreateOption(string name, string description, string help, string defaultValue) =>
+        new(name) { Description = description, HelpName = help, DefaultValueFactory = _ => defaultValue };
 
     // The load options shared by the ring benchmark and the group benchmark.
-    private sealed class Load(string outstandingOf, string rateOf)
+    private sealed class LoadOptions(string outstandingDescription, string rateDescription)
     {
-        private readonly Option<string> _size = Option("--size", "Payload size of each message.", "SIZE", "64");
-        private readonly Option<string> _seconds = Option("--seconds", "How long to measure.", "DURATION", "10s");
-        private readonly Option<string> _warmUp = Option("--warmup", "How long to send before the measurement starts.", "DURATION", "1s");
-        private readonly Option<int?> _outstanding = new("--outstanding") { Description = $"{outstandingOf}; 1 sends one message at a time (default {OutstandingDefault}).", HelpName = "N" };
-        private readonly Option<double> _rate = new("--rate") { Description = $"{rateOf} (0: as fast as possible). Latency is measured from each message's scheduled send time.", HelpName = "N" };
-        private readonly Option<string> _level = RingCommands.Level();
+        private readonly Option<string> _size = CreateOption("--size", "Payload size of each message.", "SIZE", "64");
+        private readonly Option<string> _seconds = CreateOption("--seconds", "How long to measure.", "DURATION", "10s");
+        private readonly Option<string> _warmUp = CreateOption("--warmup", "How long to send before the measurement starts.", "DURATION", "1s");
+        private readonly Option<int?> _outstanding = new("--outstanding") { Description = $"{outstandingDescription}; 1 sends one message at a time (default {OutstandingDefault}).", HelpName = "N" };
+        private readonly Option<double> _rate = new("--rate") { Description = $"{rateDescription} (0: as fast as possible). Latency is measured from each message's scheduled send time.", HelpName = "N" };
+        private readonly Option<string> _level = RingCommands.CreateLevelOption();
 
         public IEnumerable<Option> Options => [_size, _seconds, _warmUp, _outstanding, _rate, _level];
 
         public BenchOptions Read(ParseResult parse, IReadOnlyList<string> sockets, bool receiveOnly)
         {
-            var rate = Values.Within(parse, _rate, 0, RingCommands.RateMax);
+            var rate = OptionValues.RequireInRange(parse, _rate, 0, RingCommands.RateMax);
             return new BenchOptions(
                 sockets,
                 receiveOnly,
-                Values.Size(_size.Name, parse.GetRequiredValue(_size), BenchStamp.Bytes, RingCommands.PayloadBytesMax),
-                Values.Duration(parse, _seconds, MeasuredMin, MeasuredMax),
-                Values.Duration(parse, _warmUp, TimeSpan.Zero, MeasuredMax),
-                Values.Within(_outstanding.Name, parse.GetValue(_outstanding) ?? (rate > 0 ? OutstandingWithRate : OutstandingDefault), 1, OutstandingMax),
+                OptionValues.ParseSize(_size.Name, parse.GetRequiredValue(_size), BenchHeader.Bytes, RingCommands.PayloadBytesMax),
+                OptionValues.ParseDuration(parse, _seconds, DurationMin, DurationMax),
+                OptionValues.ParseDuration(parse, _warmUp, TimeSpan.Zero, DurationMax),
+                OptionValues.RequireInRange(_outstanding.Name, parse.GetValue(_outstanding) ?? (rate > 0 ? OutstandingWithRate : OutstandingDefault), 1, OutstandingMax),
                 rate,
-                RingCommands.LevelOf(parse, _level),
+                RingCommands.ParseLevel(parse, _level),
                 IdleFirst: false);
         }
     }

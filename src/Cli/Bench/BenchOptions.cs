@@ -6,7 +6,7 @@ namespace Membership.Cli.Bench;
 /// <param name="Sockets">The daemons' sockets. The benchmark receives from each daemon and, unless <paramref name="ReceiveOnly"/> is set, sends through each.</param>
 /// <param name="ReceiveOnly">Whether to send nothing and only measure the messages of other senders.</param>
 /// <param name="Size">The size of each payload, in bytes.</param>
-/// <param name="Measured">The length of the measurement period.</param>
+/// <param name="Duration">The length of the measurement period.</param>
 /// <param name="WarmUp">How long to send before the measurement starts.</param>
 /// <param name="Outstanding">The maximum number of messages that a sender has sent but not yet received back. 1 gives a closed loop.</param>
 /// <param name="Rate">Messages per second for each sender. 0 sends as fast as <paramref name="Outstanding"/> allows.</param>
@@ -16,7 +16,7 @@ internal sealed record BenchOptions(
     IReadOnlyList<string> Sockets,
     bool ReceiveOnly,
     int Size,
-    TimeSpan Measured,
+    TimeSpan Duration,
     TimeSpan WarmUp,
     int Outstanding,
     double Rate,

@@ -25,13 +25,13 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
     public required long Sent { get; init; }
 
     /// <summary>Delivery latency at the daemon through which a message was sent.</summary>
-    public required LatencyHistogram Self { get; init; }
+    public required LatencyHistogram SelfLatency { get; init; }
 
     /// <summary>Delivery latency at the daemons other than the sender's.</summary>
-    public required LatencyHistogram Other { get; init; }
+    public required LatencyHistogram OtherLatency { get; init; }
 
     /// <summary>Delivery latency of messages sent on an idle ring.</summary>
-    public required LatencyHistogram AfterIdle { get; init; }
+    public required LatencyHistogram IdleLatency { get; init; }
 
     /// <summary>CPU time per daemon and ordered message, in microseconds, or null if unknown.</summary>
     public required double? CpuMicrosecondsPerMessage { get; init; }
@@ -43,7 +43,7 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
     public required int ViewChanges { get; init; }
 
     /// <summary>How many times a reader was disconnected for being too slow. Missed messages do not count as delivered.</summary>
-    public required int Cuts { get; init; }
+    public required int SlowReaderDisconnects { get; init; }
 
     /// <summary>The number of messages whose receipt reported a delivery failure.</summary>
     public required long Failed { get; init; }
@@ -70,42 +70,42 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
         json.WriteNumber("daemons", Daemons);
         json.WriteNumber("senders", Senders);
         json.WriteNumber("size", Options.Size);
-        json.WriteString("level", Words.Of(Options.Level));
+        json.WriteString("level", EnumNames.Format(Options.Level));
         json.WriteNumber("outstanding", Options.Outstanding);
         json.WriteNumber("rate", Options.Rate);
-        json.WriteNumber("seconds", Options.Measured.TotalSeconds);
+        json.WriteNumber("seconds", Options.Duration.TotalSeconds);
         json.WriteNumber("delivered_per_s", Math.Round(DeliveredPerSecond, 1));
         json.WriteNumber("mb_per_s", Math.Round(MegabytesPerSecond, 3));
         json.WriteNumber("sent", Sent);
         json.WriteStartObject("latency_us");
-        Write(json, "self", Self);
-        Write(json, "other", Other);
+        Write(json, "self", SelfLatency);
+        Write(json, "other", OtherLatency);
         json.WriteEndObject();
-        Write(json, "idle_first_us", AfterIdle);
+        Write(json, "idle_first_us", IdleLatency);
         Write(json, "cpu_us_per_message", CpuMicrosecondsPerMessage);
         Write(json, "packets_per_message", PacketsPerMessage);
         json.WriteNumber("view_changes", ViewChanges);
-        json.WriteNumber("cuts", Cuts);
+        json.WriteNumber("cuts", SlowReaderDisconnects);
         json.WriteNumber("failed", Failed);
         json.WriteNumber("order_errors", OrderErrors);
     }
 
     /// <summary>Formats the results as a text summary.</summary>
     public string ToText() => string.Create(CultureInfo.InvariantCulture, $"""
-         {Daemons} daemon(s), {Senders} sender(s), {Options.Size} B {Words.Of(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Measured.TotalSeconds} s
+         {Daemons} daemon(s), {Senders} sender(s), {Options.Size} B {EnumNames.Format(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Duration.TotalSeconds} s
          delivered        {DeliveredPerSecond:0} msg/s   {MegabytesPerSecond:0.00} MB/s
-         latency self     {Text(Self)}
-         latency other    {Text(Other)}
-         after idle       {Text(AfterIdle)}
-         CPU per message  {Text(CpuMicrosecondsPerMessage, "0.00", " us per daemon")}
-         packets per msg  {Text(PacketsPerMessage, "0.000", "")}
-         view changes     {ViewChanges}, slow readers disconnected {Cuts}, failed {Failed}, order errors {OrderErrors}
+         latency self     {Format(SelfLatency)}
+         latency other    {Format(OtherLatency)}
+         after idle       {Format(IdleLatency)}
+         CPU per message  {Format(CpuMicrosecondsPerMessage, "0.00", " us per daemon")}
+         packets per msg  {Format(PacketsPerMessage, "0.000", "")}
+         view changes     {ViewChanges}, slow readers disconnected {SlowReaderDisconnects}, failed {Failed}, order errors {OrderErrors}
         """);
 
-    private static string Text(double? value, string format, string unit) =>
+    private static string Format(double? value, string format, string unit) =>
         value is { } known ? known.ToString(format, CultureInfo.InvariantCulture) + unit : "not measured";
 
-    private static string Text(LatencyHistogram histogram) => histogram.Count == 0 ? "-" : string.Create(CultureInfo.InvariantCulture,
+    private static string Format(LatencyHistogram histogram) => histogram.Count == 0 ? "-" : string.Create(CultureInfo.InvariantCulture,
         $"p50 {histogram.Percentile(0.5) / 1e3:0.0}  p99 {histogram.Percentile(0.99) / 1e3:0.0}  p99.9 {histogram.Percentile(0.999) / 1e3:0.0}  max {histogram.MaxNs / 1e3:0.0} us");
 
     private static void Write(Utf8JsonWriter json, string name, double? value)

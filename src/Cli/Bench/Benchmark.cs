@@ -16,12 +16,12 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
     /// <summary>The number of messages that each sender sends on the idle ring.</summary>
     public const int IdleMessages = 5;
 
-    private static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>The gap between the measurement period and the queries for daemon resource usage. A query keeps both processes busy for about 100 ms, which would distort the p99 latency of this benchmark and of concurrent ones.</summary>
-    private static readonly TimeSpan CostMargin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CostQueryMargin = TimeSpan.FromMilliseconds(500);
 
-    private readonly MeasuredWindow _window = new(options.Clock);
+    private readonly MeasurementPeriod _window = new(options.Clock);
     private readonly List<MembershipClient> _daemons = [];
     private readonly List<BenchClient> _clients = [];
 
@@ -47,7 +47,7 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
             var (costs, growth) = await MeasureLoadAsync(listeners, stalled, cancellationToken);
             if (!options.ReceiveOnly)
                 await DrainAsync(listeners, cancellationToken);
-            return Report(costs) with { Members = members, DaemonGrowthBytes = growth };
+            return CreateReport(costs) with { Members = members, DaemonGrowthBytes = growth };
         }
         finally
         {
@@ -65,17 +65,17 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         var run = BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(sizeof(uint)));
         for (ushort index = 0; index < options.Sockets.Count; index++)
         {
-            var daemon = await context.ConnectAsync(options.Sockets[index], cancellationToken, Unbounded);
+            var daemon = await context.ConnectAsync(options.Sockets[index], cancellationToken, DisableClientLimits);
             _daemons.Add(daemon);
-            var tally = new BenchTally(options.Sockets[index], run, index, _window);
+            var statistics = new BenchStatistics(options.Sockets[index], run, index, _window);
             _clients.Add(group is null
-                ? new RingClient(options, daemon, tally)
-                : new CpgClient(options, await GroupCommands.JoinAsync(context, daemon, group, new GroupOptions(), cancellationToken), tally));
+                ? new RingClient(options, daemon, statistics)
+                : new CpgClient(options, await GroupCommands.JoinAsync(context, daemon, group, new GroupOptions(), cancellationToken), statistics));
         }
     }
 
     // Disables the SDK's limits, because the benchmark limits outstanding messages itself.
-    private static void Unbounded(MembershipClientOptions options) => (options.GroupOutstandingMax, options.GroupOutstandingBytesMax) = (int.MaxValue, long.MaxValue);
+    private static void DisableClientLimits(MembershipClientOptions options) => (options.GroupOutstandingMax, options.GroupOutstandingBytesMax) = (int.MaxValue, long.MaxValue);
 
     private async Task MeasureIdleAsync(CancellationToken cancellationToken)
     {
@@ -95,19 +95,19 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         Task[] senders = [];
         try
         {
-            var growth = group is null ? Task.FromResult<long?>(null) : DaemonMemory.GrowthAsync(context.Host.Connector.ProcessOf(context.Socket), sending.Token);
+            var growth = group is null ? Task.FromResult<long?>(null) : DaemonMemory.MeasureGrowthAsync(context.Host.Connector.GetListenerProcessId(context.Socket), sending.Token);
             // Join before the load starts. Under load 100 joins take seconds, and concurrent benchmarks would finish before this one measures.
             if (stalled is not null)
                 await stalled.JoinAsync(options.Stalled, cancellationToken);
             if (!options.ReceiveOnly)
-                senders = [.. _clients.Select(client => Task.Run(() => client.LoadAsync(sending.Token, cancellationToken), CancellationToken.None))];
-            Task[] parts = [.. listeners, .. senders];
-            var margin = options.WarmUp / 2 < CostMargin ? options.WarmUp / 2 : CostMargin;
-            _window.Plan(options.WarmUp, options.Measured);
-            await WhileHealthyAsync(_window.BeforeAsync(margin, sending.Token), parts);
-            var before = await CostsAsync(cancellationToken);
-            await WhileHealthyAsync(_window.AfterAsync(margin, sending.Token), parts);
-            var after = await CostsAsync(cancellationToken);
+                senders = [.. _clients.Select(client => Task.Run(() => client.GenerateLoadAsync(sending.Token, cancellationToken), CancellationToken.None))];
+            Task[] workers = [.. listeners, .. senders];
+            var margin = options.WarmUp / 2 < CostQueryMargin ? options.WarmUp / 2 : CostQueryMargin;
+            _window.Schedule(options.WarmUp, options.Duration);
+            await WaitUnlessFaultedAsync(_window.WaitUntilBeforeStartAsync(margin, sending.Token), workers);
+            var before = await ReadCostsAsync(cancellationToken);
+            await WaitUnlessFaultedAsync(_window.WaitUntilAfterEndAsync(margin, sending.Token), workers);
+            var after = await ReadCostsAsync(cancellationToken);
             await sending.CancelAsync();
             return ([.. after.Zip(before, static (late, early) => late.Since(early))], await growth);
         }
@@ -119,17 +119,17 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
     }
 
     // Waits for the delay. If a sender or listener fails first, its exception ends the benchmark.
-    private static async Task WhileHealthyAsync(Task passed, Task[] parts)
+    private static async Task WaitUnlessFaultedAsync(Task delay, Task[] workers)
     {
-        await await Task.WhenAny([passed, .. parts]);
-        await passed;
+        await await Task.WhenAny([delay, .. workers]);
+        await delay;
     }
 
-    private async Task<IReadOnlyList<DaemonCost>> CostsAsync(CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<DaemonCost>> ReadCostsAsync(CancellationToken cancellationToken)
     {
         var costs = new List<DaemonCost>();
         foreach (var (daemon, socket, client) in _daemons.Zip(options.Sockets, _clients))
-            costs.Add(DaemonCost.Of(context.Host.Connector.ProcessOf(socket), await context.ReadStatusAsync(daemon, cancellationToken)) with { Messages = client.Tally.All });
+            costs.Add(DaemonCost.Read(context.Host.Connector.GetListenerProcessId(socket), await context.ReadStatusAsync(daemon, cancellationToken)) with { Messages = client.Statistics.TotalDelivered });
         return costs;
     }
 
@@ -146,45 +146,45 @@ internal sealed class Benchmark(CommandContext context, BenchOptions options, st
         var expected = _clients.Sum(static client => client.Sent - client.Failed);
         await context.WithinTimeoutAsync("waiting for the last messages at every daemon", async token =>
         {
-            while (_clients.Exists(client => client.Tally.OwnRun < expected && client.Cuts == 0))
+            while (_clients.Exists(client => client.Statistics.DeliveredFromThisProcess < expected && client.SlowReaderDisconnects == 0))
             {
                 if (Array.Find(listeners, static listener => listener.IsFaulted) is { } failed)
                     await failed;
-                await Task.Delay(DrainPoll, options.Clock, token);
+                await Task.Delay(DrainPollInterval, options.Clock, token);
             }
         }, cancellationToken);
     }
 
-    private BenchReport Report(IReadOnlyList<DaemonCost> costs)
+    private BenchReport CreateReport(IReadOnlyList<DaemonCost> costs)
     {
         var (self, other, idle) = (new LatencyHistogram(), new LatencyHistogram(), new LatencyHistogram());
         foreach (var client in _clients)
         {
-            self.Add(client.Tally.Self);
-            other.Add(client.Tally.Other);
-            idle.Add(client.Tally.AfterIdle);
+            self.Add(client.Statistics.SelfLatency);
+            other.Add(client.Statistics.OtherLatency);
+            idle.Add(client.Statistics.IdleLatency);
         }
-        var perDaemon = _clients.Average(static client => (double)client.Tally.Delivered);
+        var perDaemon = _clients.Average(static client => (double)client.Statistics.Delivered);
         if (perDaemon == 0)
-            throw new CliException(ErrorCatalogue.NothingMeasured, ("seconds", options.Measured.TotalSeconds));
-        var paidFor = Math.Max(1, costs.Average(static cost => cost.Messages));
+            throw new CliException(ErrorCatalogue.NothingMeasured, ("seconds", options.Duration.TotalSeconds));
+        var messagesPerDaemon = Math.Max(1, costs.Average(static cost => cost.Messages));
         return new BenchReport(options, _clients.Count, options.ReceiveOnly ? 0 : _clients.Count)
         {
             Group = group,
             DeliveredPerSecond = perDaemon / _window.Seconds,
-            MegabytesPerSecond = _clients.Average(static client => (double)client.Tally.Bytes) / 1e6 / _window.Seconds,
+            MegabytesPerSecond = _clients.Average(static client => (double)client.Statistics.Bytes) / 1e6 / _window.Seconds,
             Sent = _clients.Sum(static client => (long)client.Sent),
-            Self = self,
-            Other = other,
-            AfterIdle = idle,
-            CpuMicrosecondsPerMessage = costs.Average(static cost => cost.CpuMicroseconds) / paidFor,
-            PacketsPerMessage = costs.All(static cost => cost.Packets is not null) ? costs.Sum(static cost => cost.Packets) / paidFor : null,
+            SelfLatency = self,
+            OtherLatency = other,
+            IdleLatency = idle,
+            CpuMicrosecondsPerMessage = costs.Average(static cost => cost.CpuMicroseconds) / messagesPerDaemon,
+            PacketsPerMessage = costs.All(static cost => cost.Packets is not null) ? costs.Sum(static cost => cost.Packets) / messagesPerDaemon : null,
             ViewChanges = _clients.Max(static client => client.ViewChanges),
-            Cuts = _clients.Sum(static client => client.Cuts),
+            SlowReaderDisconnects = _clients.Sum(static client => client.SlowReaderDisconnects),
             Failed = _clients.Sum(static client => client.Failed),
             FirstFailure = _clients.Select(static client => client.FirstFailure).FirstOrDefault(static reason => reason is not null),
-            OrderErrors = _clients.Sum(static client => client.Tally.OrderErrors),
-            OrderError = _clients.Select(static client => client.Tally.OrderError).FirstOrDefault(static error => error is not null),
+            OrderErrors = _clients.Sum(static client => client.Statistics.OrderErrors),
+            OrderError = _clients.Select(static client => client.Statistics.OrderError).FirstOrDefault(static error => error is not null),
         };
     }
 }

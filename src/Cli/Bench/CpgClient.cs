@@ -5,14 +5,14 @@ namespace Membership.Cli.Bench;
 /// <summary>A benchmark client that is a member of a process group. Sends timestamped messages and measures the ones it receives.</summary>
 /// <param name="options">The benchmark settings.</param>
 /// <param name="group">The joined group. This client must be its only reader.</param>
-/// <param name="tally">Records statistics for the received messages.</param>
-internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchTally tally) : BenchClient(options, tally)
+/// <param name="statistics">Records statistics for the received messages.</param>
+internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchStatistics statistics) : BenchClient(options, statistics)
 {
     private readonly BenchOptions _options = options;
     private readonly Queue<Task<GroupReceipt>> _receipts = new();   // Pending receipts, which complete in send order.
 
     /// <summary>The number of self-deliveries to batch before advancing the send window, while more messages are in flight.</summary>
-    private readonly int _settleAtOnce = Math.Clamp(options.Outstanding / 16, 1, 32);
+    private readonly int _settleBatchSize = Math.Clamp(options.Outstanding / 16, 1, 32);
 
     private int _unsettled;   // Self-deliveries since the send window last advanced.
     private ulong _view;
@@ -22,7 +22,7 @@ internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchT
     {
         foreach (var receipt in _receipts) await ((Task)receipt).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         CountFailures();
-        await Window.AllSettledAsync(cancellationToken);
+        await Window.WaitUntilAllSettledAsync(cancellationToken);
     }
 
     public override async ValueTask DisposeAsync()
@@ -42,28 +42,28 @@ internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchT
 
     protected override async Task ReadAsync(CancellationToken cancellationToken)
     {
-        var updates = _options.Copies ? group.ReadAllAsync(cancellationToken) : group.ReadInPlaceAsync(message => Take(message.Payload), cancellationToken);
+        var updates = _options.Copies ? group.ReadAllAsync(cancellationToken) : group.ReadInPlaceAsync(message => HandleMessage(message.Payload), cancellationToken);
         await foreach (var update in updates)
         {
-            if (update is GroupUpdate.Message message) Take(message.Payload.Span);
-            else if (update is GroupUpdate.MembersChanged change) Take(change);
+            if (update is GroupUpdate.Message message) HandleMessage(message.Payload.Span);
+            else if (update is GroupUpdate.MembersChanged change) HandleMembershipChange(change);
         }
     }
 
-    private void Take(ReadOnlySpan<byte> payload)
+    private void HandleMessage(ReadOnlySpan<byte> payload)
     {
-        if (!BenchStamp.TryRead(payload, out var stamp) || Tally.Take(stamp, payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next)) return;
-        if (++_unsettled < _settleAtOnce && next != Sent) return;
+        if (!BenchHeader.TryRead(payload, out var stamp) || Statistics.Record(stamp, payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next)) return;
+        if (++_unsettled < _settleBatchSize && next != Sent) return;
         _unsettled = 0;
         Window.Settle(next);
     }
 
-    private void Take(GroupUpdate.MembersChanged change)
+    private void HandleMembershipChange(GroupUpdate.MembersChanged change)
     {
         Members = change.Members.Count;
         if (_view != 0 && change.ViewNumber != _view) ViewChanges++;
         _view = change.ViewNumber;
-        if (Members >= _options.Members) BecomeReady();
+        if (Members >= _options.Members) SignalReady();
     }
 
     private void CountFailures()
@@ -71,7 +71,7 @@ internal sealed class CpgClient(BenchOptions options, ProcessGroup group, BenchT
         while (_receipts.TryPeek(out var receipt) && receipt.IsCompleted)
         {
             _receipts.Dequeue();
-            if (receipt.Exception?.InnerException is GroupSendException { Receipt: { } told }) Fail(told.Failure, Sent);
+            if (receipt.Exception?.InnerException is GroupSendException { Receipt: { } failedReceipt }) RecordFailure(failedReceipt.Failure, Sent);
         }
     }
 }

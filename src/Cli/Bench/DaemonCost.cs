@@ -19,8 +19,8 @@ internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
     public long Messages { get; init; }
 
     /// <summary>Reads a daemon's current CPU time from /proc and its packet count from its status.</summary>
-    public static DaemonCost Of(int? processId, GetStatusResponse status) =>
-        new(ReadProcess(processId, "stat") is { } stat ? ParseStat(stat) : null, Sum(status, "datagrams_sent") ?? Sum(status, "frames_sent"));
+    public static DaemonCost Read(int? processId, GetStatusResponse status) =>
+        new(ReadProcFile(processId, "stat") is { } stat ? ParseStat(stat) : null, SumCounters(status, "datagrams_sent") ?? SumCounters(status, "frames_sent"));
 
     /// <summary>Returns the usage since the <paramref name="earlier"/> sample.</summary>
     public DaemonCost Since(DaemonCost earlier) => new(CpuMicroseconds - earlier.CpuMicroseconds, Packets - earlier.Packets) { Messages = Messages - earlier.Messages };
@@ -40,7 +40,7 @@ internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
     }
 
     /// <summary>Reads a file in /proc/PID. Returns null if it cannot be read.</summary>
-    public static string? ReadProcess(int? processId, string file)
+    public static string? ReadProcFile(int? processId, string file)
     {
         if (processId is not { } id)
             return null;
@@ -55,9 +55,9 @@ internal sealed record DaemonCost(double? CpuMicroseconds, long? Packets)
     }
 
     // Counters can be per link, with the link as a name prefix, so match by suffix.
-    private static long? Sum(GetStatusResponse status, string ending)
+    private static long? SumCounters(GetStatusResponse status, string suffix)
     {
-        var counters = status.Counters.Where(counter => counter.Key.EndsWith(ending, StringComparison.Ordinal)).ToList();
+        var counters = status.Counters.Where(counter => counter.Key.EndsWith(suffix, StringComparison.Ordinal)).ToList();
         return counters.Count == 0 ? null : counters.Sum(static counter => counter.Value);
     }
 }

@@ -5,18 +5,18 @@ namespace Membership.Cli.Bench;
 /// <summary>Monitors the growth of a daemon's resident memory.</summary>
 internal static class DaemonMemory
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Samples resident memory until cancelled. Returns the peak increase over the first sample in bytes, or null if it cannot be read.</summary>
-    public static async Task<long?> GrowthAsync(int? processId, CancellationToken cancellationToken)
+    public static async Task<long?> MeasureGrowthAsync(int? processId, CancellationToken cancellationToken)
     {
-        if (Resident(processId) is not { } first) return null;
+        if (ReadResidentBytes(processId) is not { } first) return null;
         long growth = 0;
-        using var pace = new PeriodicTimer(Pace, TimeProvider.System);
+        using var timer = new PeriodicTimer(SampleInterval, TimeProvider.System);
         try
         {
-            while (await pace.WaitForNextTickAsync(cancellationToken))
-                growth = Math.Max(growth, (Resident(processId) ?? first) - first);
+            while (await timer.WaitForNextTickAsync(cancellationToken))
+                growth = Math.Max(growth, (ReadResidentBytes(processId) ?? first) - first);
         }
         catch (OperationCanceledException)
         {
@@ -26,6 +26,6 @@ internal static class DaemonMemory
     }
 
     // proc(5): the second number of /proc/PID/statm is the resident set, in pages.
-    private static long? Resident(int? processId) =>
-        DaemonCost.ReadProcess(processId, "statm") is { } sizes ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize : null;
+    private static long? ReadResidentBytes(int? processId) =>
+        DaemonCost.ReadProcFile(processId, "statm") is { } sizes ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize : null;
 }

@@ -24,7 +24,7 @@ internal sealed class LatencyHistogram
     public void Add(long nanoseconds)
     {
         nanoseconds = Math.Max(0, nanoseconds);
-        _buckets[BucketOf((ulong)nanoseconds)]++;
+        _buckets[GetBucketIndex((ulong)nanoseconds)]++;
         Count++;
         MaxNs = Math.Max(MaxNs, nanoseconds);
     }
@@ -38,21 +38,21 @@ internal sealed class LatencyHistogram
         MaxNs = Math.Max(MaxNs, other.MaxNs);
     }
 
-    /// <summary>Returns the duration at the quantile <paramref name="share"/> (0 to 1) in nanoseconds, or 0 if the histogram is empty.</summary>
-    public long Percentile(double share)
+    /// <summary>Returns the duration at the quantile <paramref name="quantile"/> (0 to 1) in nanoseconds, or 0 if the histogram is empty.</summary>
+    public long Percentile(double quantile)
     {
-        var rank = Math.Max(1, (long)Math.Ceiling(share * Count));
+        var rank = Math.Max(1, (long)Math.Ceiling(quantile * Count));
         long seen = 0;
         for (var bucket = 0; bucket < _buckets.Length; bucket++)
         {
             seen += _buckets[bucket];
             if (seen >= rank)
-                return Math.Min(MaxNs, UpperEdge(bucket));
+                return Math.Min(MaxNs, GetUpperBound(bucket));
         }
         return MaxNs;
     }
 
-    private static int BucketOf(ulong value)
+    private static int GetBucketIndex(ulong value)
     {
         if (value < StepsPerDoubling)
             return (int)value;
@@ -61,7 +61,7 @@ internal sealed class LatencyHistogram
     }
 
     // Returns the largest value in the bucket, so that a percentile is never understated.
-    private static long UpperEdge(int bucket)
+    private static long GetUpperBound(int bucket)
     {
         if (bucket < StepsPerDoubling)
             return bucket;

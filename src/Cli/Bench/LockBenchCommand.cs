@@ -20,20 +20,20 @@ internal static class LockBenchCommand
         var seconds = new Option<string>("--seconds") { Description = "How long to measure.", HelpName = "DURATION", DefaultValueFactory = static _ => "5s" };
         return new Command("bench", "Measure lock throughput and latency by acquiring and releasing locks as fast as possible.") { clients, same, kept, at, seconds }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var count = Values.Within(parse, clients, 1, ClientsMax);
-            var time = Values.Duration(parse, seconds, TimeSpan.FromMilliseconds(100), CommonOptions.TimeoutMax);
+            var count = OptionValues.RequireInRange(parse, clients, 1, ClientsMax);
+            var time = OptionValues.ParseDuration(parse, seconds, TimeSpan.FromMilliseconds(100), CommonOptions.TimeoutMax);
             string[] sockets = parse.GetValue(at)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [_, ..] named ? named : [context.Socket];
-            using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var began = Stopwatch.GetTimestamp();
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var startedAt = Stopwatch.GetTimestamp();
             var running = Enumerable.Range(0, count).Select(number =>
-                TakeAsync(context, sockets[number % sockets.Length], parse.GetValue(same) ? "bench" : $"bench {number}", parse.GetValue(kept), over.Token)).ToList();
-            over.CancelAfter(time);
+                RunClientAsync(context, sockets[number % sockets.Length], parse.GetValue(same) ? "bench" : $"bench {number}", parse.GetValue(kept), stop.Token)).ToList();
+            stop.CancelAfter(time);
             var all = new LatencyHistogram();
-            foreach (var taken in await Task.WhenAll(running)) all.Add(taken);
+            foreach (var latencies in await Task.WhenAll(running)) all.Add(latencies);
             cancellationToken.ThrowIfCancellationRequested();
-            var rate = all.Count / Stopwatch.GetElapsedTime(began).TotalSeconds;
-            double Microseconds(double share) => all.Percentile(share) / NanosecondsPerMicrosecond;
-            context.Answer(
+            var rate = all.Count / Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
+            double Microseconds(double quantile) => all.Percentile(quantile) / NanosecondsPerMicrosecond;
+            context.WriteResult(
                 json =>
                 {
                     json.WriteNumber("clients", count);
@@ -47,24 +47,24 @@ internal static class LockBenchCommand
         });
     }
 
-    private static async Task<LatencyHistogram> TakeAsync(CommandContext context, string socket, string name, bool isKept, CancellationToken over)
+    private static async Task<LatencyHistogram> RunClientAsync(CommandContext context, string socket, string name, bool cachesLocks, CancellationToken stop)
     {
-        var taken = new LatencyHistogram();
-        await using var client = await context.ConnectAsync(socket, CancellationToken.None, options => options.KeepsLocks = isKept);
+        var latencies = new LatencyHistogram();
+        await using var client = await context.ConnectAsync(socket, CancellationToken.None, options => options.KeepsLocks = cachesLocks);
         try
         {
-            while (!over.IsCancellationRequested)
+            while (!stop.IsCancellationRequested)
             {
-                var began = Stopwatch.GetTimestamp();
-                await using var held = await client.Locks.AcquireAsync(name, over);
-                taken.Add((long)Stopwatch.GetElapsedTime(began).TotalNanoseconds);
+                var startedAt = Stopwatch.GetTimestamp();
+                await using var held = await client.Locks.AcquireAsync(name, stop);
+                latencies.Add((long)Stopwatch.GetElapsedTime(startedAt).TotalNanoseconds);
             }
         }
-        catch (OperationCanceledException) when (over.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The measurement period has ended.
         }
 
-        return taken;
+        return latencies;
     }
 }

@@ -4,7 +4,7 @@ using Membership.V1;
 namespace Membership.Cli.Bench;
 
 /// <summary>A benchmark client that sends and receives on the raw ring through one daemon.</summary>
-internal sealed class RingClient(BenchOptions options, MembershipClient daemon, BenchTally tally) : BenchClient(options, tally)
+internal sealed class RingClient(BenchOptions options, MembershipClient daemon, BenchStatistics statistics) : BenchClient(options, statistics)
 {
     private readonly BenchOptions _options = options;
     private MulticastStream? _stream;   // Null until OpenAsync is called.
@@ -15,7 +15,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
     public override async Task OpenAsync(CancellationToken cancellationToken)
     {
         // Disable the SDK's limits, because the benchmark limits outstanding messages itself.
-        var unbounded = new MulticastOptions { Level = _options.Level, MaxOutstanding = int.MaxValue, MaxOutstandingBytes = long.MaxValue, FlushTimeout = CommandContext.Slack };
+        var unbounded = new MulticastOptions { Level = _options.Level, MaxOutstanding = int.MaxValue, MaxOutstandingBytes = long.MaxValue, FlushTimeout = CommandContext.TimeoutMargin };
         _stream = await daemon.OpenMulticastAsync(unbounded, cancellationToken);
         _receipts = ReadReceiptsAsync(_stream);
     }
@@ -42,16 +42,16 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
     {
         while (true)
         {
-            await ReadUntilCutAsync(cancellationToken);
+            await ReadUntilDisconnectedAsync(cancellationToken);
 
             // Missed messages cannot be recovered. Restart the order check, and stop waiting for sent messages that may have been missed.
-            Cuts++;
-            Tally.Gap();
+            SlowReaderDisconnects++;
+            Statistics.ResetOrderCheck();
             Window.Settle(Sent);
         }
     }
 
-    private async Task ReadUntilCutAsync(CancellationToken cancellationToken)
+    private async Task ReadUntilDisconnectedAsync(CancellationToken cancellationToken)
     {
         _hasView = false;
         try
@@ -61,7 +61,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
                 var nowNs = _options.Clock.GetTimestamp();
                 _settled = 0;
                 foreach (var item in events)
-                    Take(item, nowNs);
+                    HandleEvent(item, nowNs);
                 Window.Settle(_settled);
             }
         }
@@ -71,7 +71,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
         }
     }
 
-    private void Take(RingEvent item, long nowNs)
+    private void HandleEvent(RingEvent item, long nowNs)
     {
         switch (item.EventCase)
         {
@@ -79,11 +79,11 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
                 if (_hasView && !item.View.Transitional)
                     ViewChanges++;
                 _hasView = true;
-                BecomeReady();
+                SignalReady();
                 break;
             case RingEvent.EventOneofCase.Message:
-                if (BenchStamp.TryRead(item.Message.Payload.Span, out var stamp))
-                    _settled = Math.Max(_settled, Tally.Take(stamp, item.Message.Payload.Length, nowNs));
+                if (BenchHeader.TryRead(item.Message.Payload.Span, out var stamp))
+                    _settled = Math.Max(_settled, Statistics.Record(stamp, item.Message.Payload.Length, nowNs));
                 break;
         }
     }
@@ -93,7 +93,7 @@ internal sealed class RingClient(BenchOptions options, MembershipClient daemon, 
         await foreach (var receipt in stream.ReadReceiptsAsync())
         {
             if (receipt.Failure is { } failure)
-                Fail(failure, (uint)receipt.Number);   // Receipts arrive in send order.
+                RecordFailure(failure, (uint)receipt.Number);   // Receipts arrive in send order.
         }
     }
 }

@@ -28,40 +28,40 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     public uint Sent => Volatile.Read(ref _sent);
 
     /// <summary>Whether the limit on outstanding messages has been reached, so that the next message must wait.</summary>
-    public bool IsFull => Room <= 0;
+    public bool IsFull => FreeCapacity <= 0;
 
-    private int Room => options.Outstanding - (int)(_sent - Volatile.Read(ref _settled));
+    private int FreeCapacity => options.Outstanding - (int)(_sent - Volatile.Read(ref _settled));
 
     /// <summary>Starts the send schedule at the current time and sequence number.</summary>
     public void Begin() => (_startedNs, _first) = (options.Clock.GetTimestamp(), _sent);
 
     /// <summary>Waits until at least one message may be sent, and returns how many may be sent now.</summary>
-    public async ValueTask<int> NextAsync(CancellationToken stop)
+    public async ValueTask<int> WaitForNextBatchAsync(CancellationToken stop)
     {
-        await RoomAsync(stop);
-        if (options.Rate <= 0) return Math.Min(Room, _batchMax);
-        while (_isCaughtUp || DueNs(0) > options.Clock.GetTimestamp())
+        await WaitForCapacityAsync(stop);
+        if (options.Rate <= 0) return Math.Min(FreeCapacity, _batchMax);
+        while (_isCaughtUp || GetDueTimeNs(0) > options.Clock.GetTimestamp())
         {
-            await _ticker!.NextAsync(stop);   // Not null when a rate is set.
+            await _ticker!.WaitForTickAsync(stop);   // Not null when a rate is set.
             _isCaughtUp = false;
         }
-        var (batch, max) = (1, Math.Min(Room, _batchMax));
-        while (batch < max && DueNs((uint)batch) <= options.Clock.GetTimestamp()) batch++;
+        var (batch, max) = (1, Math.Min(FreeCapacity, _batchMax));
+        while (batch < max && GetDueTimeNs((uint)batch) <= options.Clock.GetTimestamp()) batch++;
         _isCaughtUp = batch < max;
         return batch;
     }
 
     /// <summary>Waits until the window has capacity for one message, ignoring the send rate.</summary>
-    public async ValueTask RoomAsync(CancellationToken cancellationToken)
+    public async ValueTask WaitForCapacityAsync(CancellationToken cancellationToken)
     {
-        while (IsFull) await MoreSettledAsync(_sent - (uint)options.Outstanding, cancellationToken);
+        while (IsFull) await WaitForProgressAsync(_sent - (uint)options.Outstanding, cancellationToken);
     }
 
-    /// <summary>Returns the send timestamp for the message that comes <paramref name="ahead"/> positions after the next one.</summary>
-    public long StampNs(uint ahead) => options.Rate > 0 && options.Outstanding > 1 ? DueNs(ahead) : options.Clock.GetTimestamp();
+    /// <summary>Returns the send timestamp for the message that comes <paramref name="offset"/> positions after the next one.</summary>
+    public long GetSendTimestampNs(uint offset) => options.Rate > 0 && options.Outstanding > 1 ? GetDueTimeNs(offset) : options.Clock.GetTimestamp();
 
     /// <summary>Reserves window capacity for messages that are about to be sent.</summary>
-    public void Take(int count) => Volatile.Write(ref _sent, _sent + (uint)count);
+    public void Reserve(int count) => Volatile.Write(ref _sent, _sent + (uint)count);
 
     /// <summary>Marks all messages numbered below <paramref name="upTo"/> as no longer outstanding: delivered, failed, or missed by a disconnected reader.</summary>
     public void Settle(uint upTo)
@@ -77,14 +77,14 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     }
 
     /// <summary>Waits until no messages are outstanding.</summary>
-    public async Task AllSettledAsync(CancellationToken cancellationToken)
+    public async Task WaitUntilAllSettledAsync(CancellationToken cancellationToken)
     {
-        while (Volatile.Read(ref _settled) is var settled && settled < _sent) await MoreSettledAsync(settled, cancellationToken);
+        while (Volatile.Read(ref _settled) is var settled && settled < _sent) await WaitForProgressAsync(settled, cancellationToken);
     }
 
     public void Dispose() => _ticker?.Dispose();
 
-    private Task MoreSettledAsync(uint settled, CancellationToken cancellationToken)
+    private Task WaitForProgressAsync(uint settled, CancellationToken cancellationToken)
     {
         lock (_gate)
         {
@@ -94,5 +94,5 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
         }
     }
 
-    private long DueNs(uint ahead) => _startedNs + (long)((_sent - _first + ahead) * 1e9 / options.Rate);
+    private long GetDueTimeNs(uint offset) => _startedNs + (long)((_sent - _first + offset) * 1e9 / options.Rate);
 }

@@ -6,7 +6,7 @@ namespace Membership.Cli.Bench;
 /// <summary>Group members that never read their messages. The daemon must disconnect them without affecting other members.</summary>
 internal sealed class StalledMembers(CommandContext context, string group) : IAsyncDisposable
 {
-    private readonly CommandContext _context = context with { Program = "mbr bench stalled" };
+    private readonly CommandContext _context = context with { ClientName = "mbr bench stalled" };
     private readonly List<MembershipClient> _members = [];
 
     /// <summary>Adds members, each with its own connection, until there are <paramref name="count"/>.</summary>

@@ -7,23 +7,23 @@ internal sealed class Ticker : IDisposable
     private const int TickMs = 1;
 
     private TaskCompletionSource? _waiting;
-    private volatile bool _hasEnded;
+    private volatile bool _isDisposed;
 
     public Ticker() => new Thread(Run) { Name = "bench ticker", IsBackground = true }.Start();
 
     /// <summary>Waits for the next tick.</summary>
-    public Task NextAsync(CancellationToken cancellationToken)
+    public Task WaitForTickAsync(CancellationToken cancellationToken)
     {
         var waiting = new TaskCompletionSource();
         Volatile.Write(ref _waiting, waiting);
         return waiting.Task.WaitAsync(cancellationToken);
     }
 
-    public void Dispose() => _hasEnded = true;
+    public void Dispose() => _isDisposed = true;
 
     private void Run()
     {
-        while (!_hasEnded)
+        while (!_isDisposed)
         {
             Thread.Sleep(TickMs);
             Interlocked.Exchange(ref _waiting, null)?.SetResult();

@@ -10,11 +10,11 @@ namespace Membership.Cli.Checks;
 internal static class CheckCommands
 {
     /// <summary>The Nagios plugin exit code for UNKNOWN.</summary>
-    private const int PluginUnknown = 3;
+    private const int NagiosUnknownExitCode = 3;
 
     private const long ThresholdMax = 1_000_000;
 
-    private delegate Task<CheckResult> Judge(CommandContext context, ParseResult parse, MembershipClient daemon, long? warning, long? critical, CancellationToken cancellationToken);
+    private delegate Task<CheckResult> CheckEvaluator(CommandContext context, ParseResult parse, MembershipClient daemon, long? warning, long? critical, CancellationToken cancellationToken);
 
     /// <summary>Builds <c>check quorum</c>.</summary>
     public static Command Quorum(CliHost host)
@@ -30,12 +30,12 @@ internal static class CheckCommands
             {
                 if (!parse.GetValue(exclusive))
                 {
-                    var problems = ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken));
-                    return ClusterChecks.Quorum((await QuorumCommands.ReadAsync(context, daemon, cancellationToken)).Quorum, problems, warning ?? 1, critical ?? 0);
+                    var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken));
+                    return ClusterChecks.CheckQuorum((await QuorumCommands.ReadAsync(context, daemon, cancellationToken)).Quorum, problems, warning ?? 1, critical ?? 0);
                 }
 
-                if (warning is not null || critical is not null) throw new CliException(ErrorCatalogue.OptionsExclude, ("option", exclusive.Name), ("other", warning is not null ? "--warn" : "--crit"));
-                return ClusterChecks.Exclusive(await QuorumCommands.ReadAsync(context, daemon, cancellationToken));
+                if (warning is not null || critical is not null) throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", exclusive.Name), ("other", warning is not null ? "--warn" : "--crit"));
+                return ClusterChecks.CheckExclusive(await QuorumCommands.ReadAsync(context, daemon, cancellationToken));
             });
         command.Options.Add(exclusive);
         return command;
@@ -46,55 +46,55 @@ internal static class CheckCommands
         host, "problems", "Critical if a service is down. Warning if redundancy is reduced. Checks the problems that mbr status shows, except hidden ones.",
         "Warn at this many problems or more (default 1).", "Critical at this many problems or more (default: if any problem is critical).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
-            ProblemChecks.Of(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
+            ProblemChecks.Evaluate(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check links</c>.</summary>
     public static Command Links(CliHost host) => Create(
         host, "links", "Critical if all links to a peer are down. Warning if any link of this node is not up.",
         "Warn if this many links or more are not up (default 1).", "Critical if this many links or more are not up (default: if no link to some peer is up).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
-            ClusterChecks.Links(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
+            ClusterChecks.CheckLinks(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check resources</c>.</summary>
     public static Command Resources(CliHost host) => Create(
         host, "resources", "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
         "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.", "Critical if this many resources or more should be running but are not (default 1).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
-            ResourceChecks.Of(await ResourceReader.ReadAsync(context, daemon, cancellationToken), ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
+            ResourceChecks.Evaluate(await ResourceReader.ReadAsync(context, daemon, cancellationToken), ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
 
-    private static Command Create(CliHost host, string name, string description, string warnText, string critText, Judge judge)
+    private static Command Create(CliHost host, string name, string description, string warnDescription, string critDescription, CheckEvaluator evaluate)
     {
         var format = new Option<string>("--format") { Description = "Output format.", HelpName = "FORMAT", DefaultValueFactory = static _ => "nagios" };
         format.AcceptOnlyFromAmong("nagios", "json", "prometheus");
-        var warn = new Option<long?>("--warn") { Description = warnText, HelpName = "N" };
-        var crit = new Option<long?>("--crit") { Description = critText, HelpName = "N" };
+        var warn = new Option<long?>("--warn") { Description = warnDescription, HelpName = "N" };
+        var crit = new Option<long?>("--crit") { Description = critDescription, HelpName = "N" };
         var command = new Command(name, $"{description} Exits 0 ok, 7 warning, 2 critical; with --format nagios 0 ok, 1 warning, 2 critical, 3 unknown.") { format, warn, crit };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var form = context.Json ? "json" : parse.GetRequiredValue(format);
-            var isPlugin = form == "nagios" && parse.GetResult(format) is { Implicit: false };   // Nagios expects codes 0 to 3; scripts get mbr's codes.
-            var (warning, critical) = (Threshold(parse, warn), Threshold(parse, crit));
+            var outputFormat = context.Json ? "json" : parse.GetRequiredValue(format);
+            var usesNagiosExitCodes = outputFormat == "nagios" && parse.GetResult(format) is { Implicit: false };   // Nagios expects codes 0 to 3; scripts get mbr's codes.
+            var (warning, critical) = (ReadThreshold(parse, warn), ReadThreshold(parse, crit));
             try
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                var result = await judge(context, parse, daemon, warning, critical, cancellationToken);
-                await host.Out.WriteAsync(form switch
+                var result = await evaluate(context, parse, daemon, warning, critical, cancellationToken);
+                await host.Out.WriteAsync(outputFormat switch
                 {
                     "json" => result.ToJson() + "\n",
                     "prometheus" => result.ToPrometheus(),
                     _ => result.ToNagios() + "\n",
                 });
-                return isPlugin ? (int)result.State : result.ExitCode;
+                return usesNagiosExitCodes ? (int)result.State : result.ExitCode;
             }
-            catch (CliException unknown) when (form == "nagios")
+            catch (CliException error) when (outputFormat == "nagios")
             {
-                await host.Out.WriteLineAsync(CheckResult.Unknown(name, $"{unknown.Entry.Code} {unknown.Message}")); // Nagios reads only standard output.
-                if (isPlugin) return PluginUnknown;
+                await host.Out.WriteLineAsync(CheckResult.FormatNagiosUnknown(name, $"{error.Entry.Code} {error.Message}")); // Nagios reads only standard output.
+                if (usesNagiosExitCodes) return NagiosUnknownExitCode;
                 throw;
             }
         });
     }
 
-    private static long? Threshold(ParseResult parse, Option<long?> option) =>
-        parse.GetValue(option) is { } value ? Values.Within(option.Name, value, 0, ThresholdMax) : null;
+    private static long? ReadThreshold(ParseResult parse, Option<long?> option) =>
+        parse.GetValue(option) is { } value ? OptionValues.RequireInRange(option.Name, value, 0, ThresholdMax) : null;
 }

@@ -21,16 +21,16 @@ internal enum CheckState
 /// <param name="Help">The one-sentence Prometheus help text.</param>
 /// <param name="Value">The value of the sample.</param>
 /// <param name="Labels">The name and value of each Prometheus label.</param>
-internal sealed record CheckValue(string Name, string Help, double Value, params IReadOnlyList<(string Name, string Value)> Labels);
+internal sealed record CheckMetric(string Name, string Help, double Value, params IReadOnlyList<(string Name, string Value)> Labels);
 
 /// <summary>The result of a health check, which can be formatted for Nagios, for Prometheus or as JSON.</summary>
 /// <param name="Check">The name of the check: problems, quorum, exclusive, links or resources.</param>
 /// <param name="State">The severity of the result.</param>
 /// <param name="Message">A one-line description of the result.</param>
-/// <param name="Summary">The main values, used as Nagios performance data and in the JSON output.</param>
-/// <param name="Values">All metric samples, used in the Prometheus output.</param>
+/// <param name="PerformanceData">The main values, used as Nagios performance data and in the JSON output.</param>
+/// <param name="Metrics">All metric samples, used in the Prometheus output.</param>
 internal sealed record CheckResult(
-    string Check, CheckState State, string Message, IReadOnlyList<(string Name, double Value)> Summary, IReadOnlyList<CheckValue> Values)
+    string Check, CheckState State, string Message, IReadOnlyList<(string Name, double Value)> PerformanceData, IReadOnlyList<CheckMetric> Metrics)
 {
     /// <summary>The exit code of mbr for this result: 0 for OK, 7 for a warning, 2 for critical.</summary>
     public int ExitCode => State switch
@@ -41,7 +41,7 @@ internal sealed record CheckResult(
     };
 
     /// <summary>Returns the name of a state as printed: ok, warning or critical.</summary>
-    public static string WordOf(CheckState state) => state switch
+    public static string FormatState(CheckState state) => state switch
     {
         CheckState.Ok => "ok",
         CheckState.Warning => "warning",
@@ -51,22 +51,22 @@ internal sealed record CheckResult(
     /// <summary>Formats the result as a Nagios plugin line: service, state and message, then performance data after a <c>|</c>.</summary>
     public string ToNagios()
     {
-        var figures = string.Join(' ', Summary.Select(static figure => $"{figure.Name}={Number(figure.Value)}"));
-        return $"{Check.ToUpperInvariant()} {WordOf(State).ToUpperInvariant()} - {Harmless(Message)} | {figures}";
+        var performanceData = string.Join(' ', PerformanceData.Select(static entry => $"{entry.Name}={FormatNumber(entry.Value)}"));
+        return $"{Check.ToUpperInvariant()} {FormatState(State).ToUpperInvariant()} - {EscapeForNagios(Message)} | {performanceData}";
     }
 
     /// <summary>Formats the Nagios UNKNOWN line for a check that could not run.</summary>
-    public static string Unknown(string check, string problem) => $"{check.ToUpperInvariant()} UNKNOWN - {Harmless(problem)}";
+    public static string FormatNagiosUnknown(string check, string problem) => $"{check.ToUpperInvariant()} UNKNOWN - {EscapeForNagios(problem)}";
 
     /// <summary>Formats the result as one JSON object.</summary>
-    public string ToJson() => JsonText.Object(json =>
+    public string ToJson() => JsonText.FormatObject(json =>
     {
         json.WriteString("check", Check);
-        json.WriteString("state", WordOf(State));
+        json.WriteString("state", FormatState(State));
         json.WriteNumber("exit", ExitCode);
         json.WriteString("message", Message);
         json.WriteStartObject("values");
-        foreach (var (name, value) in Summary)
+        foreach (var (name, value) in PerformanceData)
             json.WriteNumber(name, value);
         json.WriteEndObject();
     });
@@ -75,24 +75,24 @@ internal sealed record CheckResult(
     public string ToPrometheus()
     {
         var text = new StringBuilder();
-        var state = new CheckValue("check_state", "State of a check: 0 ok, 1 warning, 2 critical.", (double)State, ("check", Check));
-        foreach (var family in Values.Prepend(state).GroupBy(static value => value.Name))
+        var state = new CheckMetric("check_state", "State of a check: 0 ok, 1 warning, 2 critical.", (double)State, ("check", Check));
+        foreach (var family in Metrics.Prepend(state).GroupBy(static value => value.Name))
         {
             text.Append(CultureInfo.InvariantCulture, $"# HELP membership_{family.Key} {family.First().Help}\n# TYPE membership_{family.Key} gauge\n");
             foreach (var value in family)
-                text.Append(CultureInfo.InvariantCulture, $"membership_{value.Name}{Labels(value)} {Number(value.Value)}\n");
+                text.Append(CultureInfo.InvariantCulture, $"membership_{value.Name}{FormatLabels(value)} {FormatNumber(value.Value)}\n");
         }
         return text.ToString();
     }
 
-    private static string Labels(CheckValue value) => value.Labels.Count == 0 ? ""
-        : $"{{{string.Join(",", value.Labels.Select(static label => $"{label.Name}=\"{Escaped(label.Value)}\""))}}}";
+    private static string FormatLabels(CheckMetric value) => value.Labels.Count == 0 ? ""
+        : $"{{{string.Join(",", value.Labels.Select(static label => $"{label.Name}=\"{EscapeLabelValue(label.Value)}\""))}}}";
 
-    private static string Escaped(string text) => Escape.ForTerminal(text)
+    private static string EscapeLabelValue(string text) => Escape.ForTerminal(text)
         .Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
-    private static string Number(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);
+    private static string FormatNumber(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);
 
     // Nagios treats a '|' as the start of the performance data, so the message must not contain one.
-    private static string Harmless(string text) => Escape.ForTerminal(text).Replace('|', '/');
+    private static string EscapeForNagios(string text) => Escape.ForTerminal(text).Replace('|', '/');
 }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Checks;
 internal static class DoctorCommand
 {
     /// <summary>The terminal column at which the text of a finding starts.</summary>
-    private const int TextAt = 26;
+    private const int TextColumn = 26;
 
     /// <summary>Builds <c>mbr doctor</c>.</summary>
     public static Command Create(CliHost host)
@@ -22,15 +22,15 @@ internal static class DoctorCommand
         };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var places = new DoctorPlaces(parse.GetRequiredValue(file), parse.GetValue(node), parse.GetRequiredValue(state));
-            var socketIsNamed = context.SocketOption is not null || host.Environment("MBR_SOCKET") is { Length: > 0 };
-            var findings = await new Doctor(context, places).ExamineAsync(socketIsNamed, cancellationToken);
-            context.Answer(json => Write(json, findings), () => Draw(findings, host.Terminal));
-            return ExitCodeOf(findings);
+            var options = new DoctorOptions(parse.GetRequiredValue(file), parse.GetValue(node), parse.GetRequiredValue(state));
+            var isSocketSpecified = context.SocketOption is not null || host.Environment("MBR_SOCKET") is { Length: > 0 };
+            var findings = await new Doctor(context, options).RunChecksAsync(isSocketSpecified, cancellationToken);
+            context.WriteResult(json => WriteJson(json, findings), () => Draw(findings, host.Terminal));
+            return GetExitCode(findings);
         });
     }
 
-    private static int ExitCodeOf(IReadOnlyList<Finding> findings) => findings.Max(static finding => finding.State) switch
+    private static int GetExitCode(IReadOnlyList<Finding> findings) => findings.Max(static finding => finding.State) switch
     {
         CheckState.Critical => ExitCode.NotQuorate,
         CheckState.Warning => ExitCode.Degraded,
@@ -39,33 +39,33 @@ internal static class DoctorCommand
 
     private static Screen Draw(IReadOnlyList<Finding> findings, Terminal terminal)
     {
-        var symbols = Symbols.Of(terminal);
+        var symbols = Symbols.ForTerminal(terminal);
         var screen = new Screen(terminal);
         foreach (var finding in findings)
         {
-            var (symbol, word, tone) = finding.State switch
+            var (symbol, label, tone) = finding.State switch
             {
-                CheckState.Ok => (symbols.Dot, "ok", Tone.Good),
-                CheckState.Warning => (symbols.Triangle, "warning", Tone.Warning),
-                CheckState.Critical => (symbols.Cross, "broken", Tone.Bad),
-                _ => ("?", "skipped", Tone.Dim),
+                CheckState.Ok => (symbols.Dot, "ok", TextStyle.Good),
+                CheckState.Warning => (symbols.Triangle, "warning", TextStyle.Warning),
+                CheckState.Critical => (symbols.Cross, "broken", TextStyle.Bad),
+                _ => ("?", "skipped", TextStyle.Dim),
             };
-            screen.Line(TextAt, new Span($" {symbol} {word,-9}", tone), new Span($"{finding.Check,-13} {finding.Text}"));
+            screen.AddLine(TextColumn, new Span($" {symbol} {label,-9}", tone), new Span($"{finding.Check,-13} {finding.Text}"));
             if (finding.Fix.Length > 0)
-                screen.Line(new Span($"{"",TextAt}{symbols.Corner} {finding.Fix}"));
+                screen.AddLine(new Span($"{"",TextColumn}{symbols.Corner} {finding.Fix}"));
         }
         var (broken, warnings) = (findings.Count(static each => each.State == CheckState.Critical), findings.Count(static each => each.State == CheckState.Warning));
-        screen.Line(new Span($" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", Tone.Dim));
+        screen.AddLine(new Span($" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
         return screen;
     }
 
-    private static void Write(Utf8JsonWriter json, IReadOnlyList<Finding> findings)
+    private static void WriteJson(Utf8JsonWriter json, IReadOnlyList<Finding> findings)
     {
-        json.WriteNumber("exit", ExitCodeOf(findings));
+        json.WriteNumber("exit", GetExitCode(findings));
         json.WriteObjects("findings", findings, finding =>
         {
             json.WriteString("check", finding.Check);
-            json.WriteString("state", finding.State is { } state ? CheckResult.WordOf(state) : "skipped");
+            json.WriteString("state", finding.State is { } state ? CheckResult.FormatState(state) : "skipped");
             json.WriteString("text", finding.Text);
             json.WriteString("fix", finding.Fix);
         });

@@ -8,14 +8,14 @@ namespace Membership.Cli.Checks;
 internal sealed record Finding(string Check, CheckState? State, string Text, string Fix)
 {
     /// <summary>Creates a finding for a check that passed.</summary>
-    public static Finding Good(string check, string text) => new(check, CheckState.Ok, text, "");
+    public static Finding Ok(string check, string text) => new(check, CheckState.Ok, text, "");
 
     /// <summary>Creates a finding for something that works but needs attention.</summary>
     public static Finding Warning(string check, string text, string fix) => new(check, CheckState.Warning, text, fix);
 
     /// <summary>Creates a critical finding for something that does not work.</summary>
-    public static Finding Bad(string check, string text, string fix) => new(check, CheckState.Critical, text, fix);
+    public static Finding Critical(string check, string text, string fix) => new(check, CheckState.Critical, text, fix);
 
     /// <summary>Creates a finding for a check that could not run.</summary>
-    public static Finding Skipped(string check, string why) => new(check, null, why, "");
+    public static Finding Skipped(string check, string reason) => new(check, null, reason, "");
 }

@@ -11,8 +11,8 @@ internal static class ConfigCommands
     /// <summary>Builds <c>config check</c>.</summary>
     public static Command Check(CliHost host)
     {
-        var file = File();
-        var json = Json();
+        var file = FileArgument();
+        var json = JsonOption();
         var node = NodeOption();
         var command = new Command("check", "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
@@ -23,8 +23,8 @@ internal static class ConfigCommands
     /// <summary>Builds <c>config show</c>.</summary>
     public static Command Show(CliHost host)
     {
-        var file = File();
-        var json = Json();
+        var file = FileArgument();
+        var json = JsonOption();
         var node = NodeOption();
         var effective = new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
         var command = new Command("show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
@@ -40,18 +40,18 @@ internal static class ConfigCommands
         return command;
     }
 
-    private static Argument<string> File() => new("FILE")
+    private static Argument<string> FileArgument() => new("FILE")
     {
         Description = "The configuration file.",
         DefaultValueFactory = static _ => DefaultFile,
     };
 
-    private static Option<bool> Json() => new("--json") { Description = "Write JSON instead of text." };
+    private static Option<bool> JsonOption() => new("--json") { Description = "Write JSON instead of text." };
 
     private static Option<string?> NodeOption() => new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
 
-    private static Task<int> RunAsync(CliHost host, string file, string? node, string[] more, CancellationToken cancellationToken) =>
-        DaemonProgram.RunAsync(host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. more], cancellationToken);
+    private static Task<int> RunAsync(CliHost host, string file, string? node, string[] extraArguments, CancellationToken cancellationToken) =>
+        DaemonExecutable.RunAsync(host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. extraArguments], cancellationToken);
 
     private static async Task<string> ReadAsync(string file, CancellationToken cancellationToken)
     {

@@ -48,21 +48,21 @@ internal static partial class ConfigInitCommand
         command.SetAction(parse =>
         {
             var name = parse.GetRequiredValue(cluster);
-            if (!NameForm().IsMatch(name))
+            if (!NamePattern().IsMatch(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var parsed = Parse(parse.GetRequiredValue(nodes));
             var folder = parse.GetRequiredValue(output);
             var (configuration, key) = WriteFiles(folder, name, Render(name, parsed));
-            foreach (var text in LinkNetworks.Mixed([.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))], host.Machine().Addresses))
+            foreach (var text in LinkNetworks.FindLinksSpanningNetworks([.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))], host.InspectLocalHost().Addresses))
                 host.Error.WriteLine($"warning: {Escape.ForTerminal(text)}.");
             host.Out.WriteLine(parse.GetValue(json)
-                ? JsonText.Object(writer =>
+                ? JsonText.FormatObject(writer =>
                 {
                     writer.WriteString("configuration", Path.GetFullPath(configuration));
                     writer.WriteString("key", Path.GetFullPath(key));
                     writer.WriteNumber("nodes", parsed.Count);
                 })
-                : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for {Counted.Of(parsed.Count, "node")}.\n" +
+                : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for {Plural.Format(parsed.Count, "node")}.\n" +
                   $"next: run mbr config check {Escape.ForTerminal(configuration)}, copy both files to /etc/membership on every node, then start membershipd on each");
             return ExitCode.Ok;
         });
@@ -70,7 +70,7 @@ internal static partial class ConfigInitCommand
     }
 
     /// <summary>Returns whether the text is a valid cluster or node name.</summary>
-    public static bool IsName(string text) => NameForm().IsMatch(text);
+    public static bool IsValidName(string text) => NamePattern().IsMatch(text);
 
     /// <summary>Writes the configuration, a new cluster key and any secret files to a directory. Writes nothing if one of the files already exists.</summary>
     public static (string Configuration, string Key) WriteFiles(string folder, string cluster, string text, IReadOnlyList<ImportedSecret>? secrets = null)
@@ -82,10 +82,10 @@ internal static partial class ConfigInitCommand
                 throw new CliException(ErrorCatalogue.FileExists, ("file", file));
         if (!Directory.Exists(folder))   // Do not create the directory: a typo would leave the key in an unexpected location.
             throw new CliException(ErrorCatalogue.CannotWrite, ("file", configuration), ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
-        NewFile.Write(key, KeyGenerateCommand.Render(KeyLine.Generate(1), []), NewFile.Secret);
+        NewFile.Write(key, KeyGenerateCommand.Render(KeyLine.Generate(1), []), NewFile.SecretMode);
         foreach (var (file, password) in passwords)
-            NewFile.Write(file, password + "\n", NewFile.Secret);
-        NewFile.Write(configuration, text, NewFile.Public);
+            NewFile.Write(file, password + "\n", NewFile.SecretMode);
+        NewFile.Write(configuration, text, NewFile.PublicMode);
         return (configuration, key);
     }
 
@@ -97,38 +97,38 @@ internal static partial class ConfigInitCommand
         {
             var equals = part.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0)
-                throw Wrong(part, "the = between name and address is missing");
+                throw InvalidNodeList(part, "the = between name and address is missing");
             var name = part[..equals];
-            if (!NameForm().IsMatch(name))
-                throw Wrong(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
+            if (!NamePattern().IsMatch(name))
+                throw InvalidNodeList(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
             if (nodes.Exists(node => node.Name == name))
-                throw Wrong(part, $"the name {name} is used twice");
-            var links = part[(equals + 1)..].Split('+').Select(address => Address(part, address)).ToList();
+                throw InvalidNodeList(part, $"the name {name} is used twice");
+            var links = part[(equals + 1)..].Split('+').Select(address => ParseAddress(part, address)).ToList();
             if (links.Count > LinksMax)
-                throw Wrong(part, $"the node has {Counted.Of(links.Count, "link")}, but the maximum is {LinksMax}");
-            if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link))) is { } twice)
-                throw Wrong(part, $"the address {twice} is used twice");
+                throw InvalidNodeList(part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {LinksMax}");
+            if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link))) is { } duplicate)
+                throw InvalidNodeList(part, $"the address {duplicate} is used twice");
             if (nodes.Count > 0 && nodes[0].Links.Count != links.Count)
-                throw Wrong(part, $"the node has {Counted.Of(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
-            if (nodes.Count > 0 && links.Zip(nodes[0].Links).FirstOrDefault(static pair => KindOf(pair.First) != KindOf(pair.Second)) is { First: { } other, Second: { } first })
-                throw Wrong(part, $"{other} is {KindOf(other)}, but {first} of {nodes[0].Name} is {KindOf(first)}; all addresses of a link must be able to reach each other");
+                throw InvalidNodeList(part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
+            if (nodes.Count > 0 && links.Zip(nodes[0].Links).FirstOrDefault(static pair => DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
+                throw InvalidNodeList(part, $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
             if (nodes.Count == NodesMax)
-                throw Wrong(part, $"a cluster can have at most {NodesMax} nodes");
+                throw InvalidNodeList(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
         }
         return nodes;
     }
 
-    private static string Address(string part, string text)
+    private static string ParseAddress(string part, string text)
     {
-        if (!WrittenAddress.TryRead(text, out var address))
-            throw Wrong(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
-        if (NodeAddress.WhyUnusable(address.Address) is { } why)
-            throw Wrong(part, $"{address.Address} is {why}");
+        if (!AddressLiteral.TryParse(text, out var address))
+            throw InvalidNodeList(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
+        if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
+            throw InvalidNodeList(part, $"{address.Address} is {why}");
         return new IPEndPoint(address.Address, address.Port == 0 ? DefaultPort : address.Port).ToString();
     }
 
-    private static string KindOf(string link)
+    private static string DescribeAddressKind(string link)
     {
         var address = IPEndPoint.Parse(link).Address;
         return $"an IPv{(address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4)}{(IPAddress.IsLoopback(address) ? " loopback" : "")} address";
@@ -161,9 +161,9 @@ internal static partial class ConfigInitCommand
         return text.ToString();
     }
 
-    private static CliException Wrong(string part, string problem) =>
+    private static CliException InvalidNodeList(string part, string problem) =>
         new(ErrorCatalogue.BadNodeList, ("part", part), ("problem", problem));
 
     [GeneratedRegex("^[A-Za-z0-9][A-Za-z0-9._-]{0,62}\\z")]
-    private static partial Regex NameForm();
+    private static partial Regex NamePattern();
 }

@@ -13,15 +13,15 @@ internal sealed partial class EditedFile
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly string _name;
-    private readonly string _place;
+    private readonly string _resolvedPath;
     private readonly byte[] _bytes;
-    private readonly bool _hasMark;
+    private readonly bool _hasByteOrderMark;
 
-    private EditedFile(string name, string place, byte[] bytes)
+    private EditedFile(string name, string resolvedPath, byte[] bytes)
     {
-        (_name, _place, _bytes) = (name, place, bytes);
-        _hasMark = bytes.AsSpan().StartsWith(Encoding.UTF8.Preamble);
-        Text = Utf8.GetString(bytes.AsSpan(_hasMark ? Encoding.UTF8.Preamble.Length : 0));
+        (_name, _resolvedPath, _bytes) = (name, resolvedPath, bytes);
+        _hasByteOrderMark = bytes.AsSpan().StartsWith(Encoding.UTF8.Preamble);
+        Text = Utf8.GetString(bytes.AsSpan(_hasByteOrderMark ? Encoding.UTF8.Preamble.Length : 0));
     }
 
     /// <summary>The file's content, without the byte order mark.</summary>
@@ -32,8 +32,8 @@ internal sealed partial class EditedFile
     {
         try
         {
-            var place = File.ResolveLinkTarget(name, returnFinalTarget: true)?.FullName ?? Path.GetFullPath(name);
-            return new EditedFile(name, place, ReadBytes(place));
+            var resolvedPath = File.ResolveLinkTarget(name, returnFinalTarget: true)?.FullName ?? Path.GetFullPath(name);
+            return new EditedFile(name, resolvedPath, ReadBytes(resolvedPath));
         }
         catch (DecoderFallbackException)
         {
@@ -46,24 +46,24 @@ internal sealed partial class EditedFile
     }
 
     /// <summary>Encodes the text as it would be written to this file, with a byte order mark if the original has one.</summary>
-    public byte[] BytesOf(string text) => [.. _hasMark ? Encoding.UTF8.Preamble : [], .. Utf8.GetBytes(text)];
+    public byte[] Encode(string text) => [.. _hasByteOrderMark ? Encoding.UTF8.Preamble : [], .. Utf8.GetBytes(text)];
 
     /// <summary>Atomically replaces the file with the given text, flushed to disk. Throws if the file has changed since it was read.</summary>
     public void Replace(string text)
     {
-        var beside = Path.Combine(Path.GetDirectoryName(_place)!, $".{Path.GetFileName(_place)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
+        var temporaryPath = Path.Combine(Path.GetDirectoryName(_resolvedPath)!, $".{Path.GetFileName(_resolvedPath)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
         try
         {
             try
             {
-                Write(beside, BytesOf(text));
-                if (!ReadBytes(_place).AsSpan().SequenceEqual(_bytes))
+                Write(temporaryPath, Encode(text));
+                if (!ReadBytes(_resolvedPath).AsSpan().SequenceEqual(_bytes))
                     throw new CliException(ErrorCatalogue.FileChanged, ("file", _name));
-                File.Move(beside, _place, overwrite: true);
+                File.Move(temporaryPath, _resolvedPath, overwrite: true);
             }
             finally
             {
-                File.Delete(beside);
+                File.Delete(temporaryPath);
             }
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -83,33 +83,33 @@ internal sealed partial class EditedFile
             UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         });
         stream.Write(bytes);
-        var (owner, own) = (OwnerOf(_place), OwnerOf(file));
-        if (owner != own && ChangeOwner(file, owner.User, owner.Group) != 0)
+        var (owner, temporaryOwner) = (GetOwner(_resolvedPath), GetOwner(file));
+        if (owner != temporaryOwner && ChangeOwner(file, owner.User, owner.Group) != 0)
             throw new UnauthorizedAccessException($"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
-        File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_place));
+        File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath));
         stream.Flush(flushToDisk: true);
     }
 
-    private static byte[] ReadBytes(string place)
+    private static byte[] ReadBytes(string resolvedPath)
     {
-        using var stream = File.OpenRead(place);
+        using var stream = File.OpenRead(resolvedPath);
         var bytes = new byte[BytesMax + 1];
         var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return length <= BytesMax ? bytes[..length] : throw new IOException($"it is larger than {BytesMax} bytes, the limit for a configuration file");
     }
 
-    private static (uint User, uint Group) OwnerOf(string file)
+    private static (uint User, uint Group) GetOwner(string file)
     {
         const int AtCurrentDirectory = -100;
         const uint UserAndGroup = 0x18;
-        Span<byte> answer = stackalloc byte[256];   // struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
-        return LookAt(AtCurrentDirectory, file, 0, UserAndGroup, answer) == 0
-            ? (BitConverter.ToUInt32(answer[20..]), BitConverter.ToUInt32(answer[24..]))
+        Span<byte> buffer = stackalloc byte[256];   // struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
+        return Statx(AtCurrentDirectory, file, 0, UserAndGroup, buffer) == 0
+            ? (BitConverter.ToUInt32(buffer[20..]), BitConverter.ToUInt32(buffer[24..]))
             : throw new IOException(Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
     }
 
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int LookAt(int directory, string file, int flags, uint mask, Span<byte> answer);
+    private static partial int Statx(int directory, string file, int flags, uint mask, Span<byte> buffer);
 
     [LibraryImport("libc", EntryPoint = "chown", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int ChangeOwner(string file, uint user, uint group);

@@ -9,11 +9,11 @@ internal static class FileProblems
     private static readonly string[] Kinds = ["configuration", "file-mistake", "restart-needed", "resources-differ"];
 
     /// <summary>Returns the file problems that the per-node comparison in <paramref name="cluster"/> does not already show.</summary>
-    public static IReadOnlyList<Problem> Of(ProblemList problems, GetConfigurationResponse cluster) => [.. problems.All.Where(problem => Kinds.Contains(ProblemList.KindOf(problem)) && !IsShown(problem, cluster))];
+    public static IReadOnlyList<Problem> FindAdditional(ProblemList problems, GetConfigurationResponse cluster) => [.. problems.All.Where(problem => Kinds.Contains(ProblemList.GetKind(problem)) && !IsAlreadyShown(problem, cluster))];
 
     // A problem that names no node is about a pending change, which the unsettled cluster state already shows. A resources-differ problem is redundant if the node's differences include the resources.
-    private static bool IsShown(Problem problem, GetConfigurationResponse cluster) =>
+    private static bool IsAlreadyShown(Problem problem, GetConfigurationResponse cluster) =>
         cluster.Files.FirstOrDefault(file => file.Name == problem.About) is not { } file
             ? !cluster.Settled
-            : ProblemList.KindOf(problem) == "resources-differ" && file.Differences.Any(static difference => difference.What == "resources");
+            : ProblemList.GetKind(problem) == "resources-differ" && file.Differences.Any(static difference => difference.What == "resources");
 }

@@ -9,19 +9,19 @@ namespace Membership.Cli.Configuration;
 internal sealed record LineChange(int Number, bool IsNew, string Text)
 {
     /// <summary>Returns the lines between the common prefix and the common suffix of two texts: first the removed lines, then the added lines.</summary>
-    public static IReadOnlyList<LineChange> Of(string before, string after)
+    public static IReadOnlyList<LineChange> Diff(string before, string after)
     {
         var (old, @new) = (Lines(before), Lines(after));
         var shorter = Math.Min(old.Length, @new.Length);
-        var same = 0;
-        while (same < shorter && old[same] == @new[same])
-            same++;
-        var tail = 0;
-        while (tail < shorter - same && old[^(tail + 1)] == @new[^(tail + 1)])
-            tail++;
+        var prefixLength = 0;
+        while (prefixLength < shorter && old[prefixLength] == @new[prefixLength])
+            prefixLength++;
+        var suffixLength = 0;
+        while (suffixLength < shorter - prefixLength && old[^(suffixLength + 1)] == @new[^(suffixLength + 1)])
+            suffixLength++;
         return [.. Between(old, isNew: false), .. Between(@new, isNew: true)];
 
-        IEnumerable<LineChange> Between(string[] lines, bool isNew) => lines[same..^tail].Select((line, index) => new LineChange(same + index + 1, isNew, line));
+        IEnumerable<LineChange> Between(string[] lines, bool isNew) => lines[prefixLength..^suffixLength].Select((line, index) => new LineChange(prefixLength + index + 1, isNew, line));
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Number,4} {(IsNew ? '+' : '-')} {Text}");

@@ -11,15 +11,15 @@ namespace Membership.Cli.Configuration;
 internal sealed record ListedNode(string Name, uint Id, IReadOnlyList<IPEndPoint> Links, ulong? Votes)
 {
     /// <summary>Parses an item of the <c>nodes</c> list. Returns null if the item lacks a valid name, id or links.</summary>
-    public static ListedNode? Of(YamlPart item)
+    public static ListedNode? FromYaml(YamlSpan item)
     {
-        if (item is not WrittenMap map || map.Text("name") is not { } name || map.Find("links") is not WrittenList links
+        if (item is not MappingSpan map || map.Text("name") is not { } name || map.Find("links") is not SequenceSpan links
             || !uint.TryParse(map.Text("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
             return null;
         List<IPEndPoint> addresses = [];
         foreach (var link in links.Items)
         {
-            if (link is not YamlWord word || !IPEndPoint.TryParse(word.Text, out var address))
+            if (link is not ScalarSpan scalar || !IPEndPoint.TryParse(scalar.Text, out var address))
                 return null;
             addresses.Add(address);
         }

@@ -8,27 +8,27 @@ internal static class NodeAddresses
 {
     /// <summary>Returns one endpoint for each link of the cluster.</summary>
     /// <param name="name">The name of the new node, used in error messages.</param>
-    /// <param name="written">For example <c>10.0.0.4</c>, <c>10.0.0.4:5405</c>, <c>fd00::4</c> or <c>[fd00::4]:5405</c>.</param>
-    /// <param name="others">The nodes already in the configuration.</param>
-    public static IReadOnlyList<IPEndPoint> Read(string name, IReadOnlyList<string> written, IReadOnlyList<ListedNode> others)
+    /// <param name="arguments">For example <c>10.0.0.4</c>, <c>10.0.0.4:5405</c>, <c>fd00::4</c> or <c>[fd00::4]:5405</c>.</param>
+    /// <param name="existingNodes">The nodes already in the configuration.</param>
+    public static IReadOnlyList<IPEndPoint> Read(string name, IReadOnlyList<string> arguments, IReadOnlyList<ListedNode> existingNodes)
     {
-        var links = others.Count > 0 ? others[0].Links.Count : written.Count;
-        if (written.Count != links)
-            throw Bad(name, $"{Counted.Of(written.Count, "address")} given, but the cluster has {Counted.Of(links, "link")}");
-        return [.. written.Select((text, link) => Read(name, text, link, others))];
+        var links = existingNodes.Count > 0 ? existingNodes[0].Links.Count : arguments.Count;
+        if (arguments.Count != links)
+            throw InvalidNode(name, $"{Plural.Format(arguments.Count, "address")} given, but the cluster has {Plural.Format(links, "link")}");
+        return [.. arguments.Select((text, link) => Read(name, text, link, existingNodes))];
     }
 
-    private static IPEndPoint Read(string name, string text, int link, IReadOnlyList<ListedNode> others)
+    private static IPEndPoint Read(string name, string text, int link, IReadOnlyList<ListedNode> existingNodes)
     {
-        if (!WrittenAddress.TryRead(text, out var address))
-            throw Bad(name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405 or fd00::4; host names are not resolved");
+        if (!AddressLiteral.TryParse(text, out var address))
+            throw InvalidNode(name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405 or fd00::4; host names are not resolved");
         if (address.Port != 0)
             return address;
-        List<int> ports = [.. others.Where(node => node.Links.Count > link).Select(node => node.Links[link].Port).Distinct()];
+        List<int> ports = [.. existingNodes.Where(node => node.Links.Count > link).Select(node => node.Links[link].Port).Distinct()];
         return ports.Count <= 1
             ? new IPEndPoint(address.Address, ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0])
-            : throw Bad(name, $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
+            : throw InvalidNode(name, $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
     }
 
-    private static CliException Bad(string name, string problem) => new(ErrorCatalogue.BadNode, ("node", name), ("problem", problem));
+    private static CliException InvalidNode(string name, string problem) => new(ErrorCatalogue.BadNode, ("node", name), ("problem", problem));
 }

@@ -24,17 +24,17 @@ internal static class NodeChangeCommands
         {
             var file = parse.GetRequiredValue(options.File);
             var before = EditedFile.Read(file);
-            var text = new NodeListText(file, before.Text);
-            var asked = parse.GetRequiredValue(name);
-            if (!ConfigInitCommand.IsName(asked))
-                throw new CliException(ErrorCatalogue.BadName, ("option", name.Name), ("value", asked));
+            var text = new NodeListEditor(file, before.Text);
+            var requestedName = parse.GetRequiredValue(name);
+            if (!ConfigInitCommand.IsValidName(requestedName))
+                throw new CliException(ErrorCatalogue.BadName, ("option", name.Name), ("value", requestedName));
             var node = new ListedNode(
-                asked,
-                parse.GetValue(id) is { } number ? Values.Within(id.Name, number, 1U, IdMax) : text.IdFor(asked),
-                NodeAddresses.Read(asked, parse.GetRequiredValue(addresses), text.Listed),
-                parse.GetValue(votes) is { } count ? Values.Within(votes.Name, count, 0UL, QuorumCommands.VotesMax) : null);
-            var after = text.With(node);
-            return FinishAsync(host, parse, options, before, after, new Change("added", node, NodeSteps.AfterAdding(file, new NodeListText(file, after), node)), cancellationToken);
+                requestedName,
+                parse.GetValue(id) is { } number ? OptionValues.RequireInRange(id.Name, number, 1U, IdMax) : text.ChooseId(requestedName),
+                NodeAddresses.Read(requestedName, parse.GetRequiredValue(addresses), text.Listed),
+                parse.GetValue(votes) is { } count ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesMax) : null);
+            var after = text.WithNode(node);
+            return ValidateAndSaveAsync(host, parse, options, before, after, new Change("added", node, NodeSteps.AfterAdding(file, new NodeListEditor(file, after), node)), cancellationToken);
         });
         return command;
     }
@@ -50,39 +50,39 @@ internal static class NodeChangeCommands
         {
             var file = parse.GetRequiredValue(options.File);
             var before = EditedFile.Read(file);
-            var text = new NodeListText(file, before.Text);
+            var text = new NodeListEditor(file, before.Text);
             var node = Find(text.Listed, parse.GetRequiredValue(name));
-            var after = text.Without(node);
-            return FinishAsync(host, parse, options, before, after, new Change("removed", node, NodeSteps.AfterRemoving(file, new NodeListText(file, after), node)), cancellationToken);
+            var after = text.WithoutNode(node);
+            return ValidateAndSaveAsync(host, parse, options, before, after, new Change("removed", node, NodeSteps.AfterRemoving(file, new NodeListEditor(file, after), node)), cancellationToken);
         });
         return command;
     }
 
-    private static async Task<int> FinishAsync(CliHost host, ParseResult parse, ChangeOptions options, EditedFile before, string after, Change change, CancellationToken cancellationToken)
+    private static async Task<int> ValidateAndSaveAsync(CliHost host, ParseResult parse, ChangeOptions options, EditedFile before, string after, Change change, CancellationToken cancellationToken)
     {
         var file = parse.GetRequiredValue(options.File);
-        await ConfigurationProof.RequireAsync(host, file, before, after, cancellationToken);
-        var isDry = parse.GetValue(options.DryRun);
-        if (!isDry)
+        await ConfigurationEditValidator.ValidateAsync(host, file, before, after, cancellationToken);
+        var isDryRun = parse.GetValue(options.DryRun);
+        if (!isDryRun)
             before.Replace(after);
-        var lines = LineChange.Of(before.Text, after);
+        var lines = LineChange.Diff(before.Text, after);
         if (parse.GetValue(options.Json))
-            await host.Out.WriteLineAsync(JsonText.Object(json => Write(json, file, !isDry, change, lines)));
+            await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, file, !isDryRun, change, lines)));
         else
-            foreach (var line in isDry ? lines.Select(static line => line.ToString()) : Tell(file, change))
+            foreach (var line in isDryRun ? lines.Select(static line => line.ToString()) : FormatSummary(file, change))
                 await host.Out.WriteLineAsync(Escape.ForTerminal(line));
         return ExitCode.Ok;
     }
 
-    private static IEnumerable<string> Tell(string file, Change change)
+    private static IEnumerable<string> FormatSummary(string file, Change change)
     {
         yield return $"{change.Verb} {change.Node.Name} (id {change.Node.Id}, {string.Join(' ', change.Node.Links)}) {(change.Verb == "added" ? "to" : "from")} {file}";
         yield return "next:";
-        foreach (var (index, step) in change.Next.Index())
+        foreach (var (index, step) in change.NextSteps.Index())
             yield return $"  {index + 1}. {step}";
     }
 
-    private static void Write(Utf8JsonWriter json, string file, bool isWritten, Change change, IReadOnlyList<LineChange> lines)
+    private static void WriteJson(Utf8JsonWriter json, string file, bool isWritten, Change change, IReadOnlyList<LineChange> lines)
     {
         json.WriteString("file", Path.GetFullPath(file));
         json.WriteBoolean("written", isWritten);
@@ -97,15 +97,15 @@ internal static class NodeChangeCommands
             json.WriteNumber("line", line.Number);
             json.WriteString(line.IsNew ? "new" : "old", line.Text);
         });
-        json.WriteArray("next", change.Next, json.WriteStringValue);
+        json.WriteArray("next", change.NextSteps, json.WriteStringValue);
     }
 
-    private static ListedNode Find(IReadOnlyList<ListedNode> nodes, string asked) =>
-        nodes.FirstOrDefault(node => node.Name == asked)
-        ?? nodes.FirstOrDefault(node => node.Id.ToString(CultureInfo.InvariantCulture) == asked)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", asked), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
+    private static ListedNode Find(IReadOnlyList<ListedNode> nodes, string requestedName) =>
+        nodes.FirstOrDefault(node => node.Name == requestedName)
+        ?? nodes.FirstOrDefault(node => node.Id.ToString(CultureInfo.InvariantCulture) == requestedName)
+        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
 
-    private sealed record Change(string Verb, ListedNode Node, IReadOnlyList<string> Next);
+    private sealed record Change(string Verb, ListedNode Node, IReadOnlyList<string> NextSteps);
 
     /// <summary>The options shared by <c>node add</c> and <c>node remove</c>.</summary>
     private sealed class ChangeOptions

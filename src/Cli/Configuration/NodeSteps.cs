@@ -9,40 +9,40 @@ internal static class NodeSteps
     /// <param name="file">The path of the configuration file.</param>
     /// <param name="text">The configuration after the edit.</param>
     /// <param name="node">The new node.</param>
-    public static IReadOnlyList<string> AfterAdding(string file, NodeListText text, ListedNode node)
+    public static IReadOnlyList<string> AfterAdding(string file, NodeListEditor text, ListedNode node)
     {
         List<string> steps =
         [
-            $"copy {file} to {Names(text, node)}",
+            $"copy {file} to {JoinNodeNames(text, node)}",
             $"copy the key file {text.Options.Text("key_file")} to {node.Name} as well, with mode 0600",
         ];
-        if (text.Options.Find("api") is WrittenMap api && api.Text("tcp") is not null)
+        if (text.Options.Find("api") is MappingSpan api && api.Text("tcp") is not null)
         {
-            var tls = api.Find("tls") as WrittenMap;
+            var tls = api.Find("tls") as MappingSpan;
             steps.Add($"copy {tls?.Text("ca") ?? "tls/ca.pem"} to {node.Name}, and issue its own {tls?.Text("certificate") ?? "tls/node.pem"} and {tls?.Text("key") ?? "tls/node.key"}: " +
                 $"mbr ca issue {node.Name} --node --san {node.Links[0].Address} --dir DIR");
         }
-        if ((text.Options.Find("quorum") as WrittenMap)?.Find("witness") is WrittenMap witness)
+        if ((text.Options.Find("quorum") as MappingSpan)?.Find("witness") is MappingSpan witness)
             steps.Add($"for the witness, copy {witness.Text("ca_file")} to {node.Name}, and issue its own {witness.Text("certificate_file")} and {witness.Text("key_file")}: " +
                 $"mbr ca issue {node.Name} --san membership://{text.Options.Text("cluster")}/node/{node.Name} --dir DIR");
-        return [.. steps, $"start membershipd on {node.Name}{WhyFirst(text, node)}", Reload];
+        return [.. steps, $"start membershipd on {node.Name}{ExplainStartBeforeReload(text, node)}", Reload];
     }
 
     /// <summary>Explains why the new node must start before the reload, which makes its vote count. Returns an empty string unless the cluster has at least three nodes, one vote each and no quorum section.</summary>
-    private static string WhyFirst(NodeListText text, ListedNode node)
+    private static string ExplainStartBeforeReload(NodeListEditor text, ListedNode node)
     {
         if (text.Options.Find("quorum") is not null || text.Listed.Any(static each => each.Votes is not (null or 1)) || text.Listed.Count < 3) return "";
-        var spare = text.Listed.Count - 1 - ((text.Listed.Count / 2) + 1);
-        return $" before the next step: if it is not running by then, {(spare == 0 ? "the cluster loses quorum when any other node fails" : $"only {spare} of the other nodes can fail without loss of quorum")}";
+        var tolerableFailures = text.Listed.Count - 1 - ((text.Listed.Count / 2) + 1);
+        return $" before the next step: if it is not running by then, {(tolerableFailures == 0 ? "the cluster loses quorum when any other node fails" : $"only {tolerableFailures} of the other nodes can fail without loss of quorum")}";
     }
 
     /// <summary>Returns the steps to take after a node was removed.</summary>
     /// <param name="file">The path of the configuration file.</param>
     /// <param name="text">The configuration after the edit.</param>
     /// <param name="node">The removed node. It also gets the new file, which prevents its daemon from starting again.</param>
-    public static IReadOnlyList<string> AfterRemoving(string file, NodeListText text, ListedNode node) =>
-        [$"copy {file} to {Names(text, node)}", Reload, $"then stop {node.Name}, which no longer has a vote: systemctl disable --now membershipd"];
+    public static IReadOnlyList<string> AfterRemoving(string file, NodeListEditor text, ListedNode node) =>
+        [$"copy {file} to {JoinNodeNames(text, node)}", Reload, $"then stop {node.Name}, which no longer has a vote: systemctl disable --now membershipd"];
 
-    private static string Names(NodeListText text, ListedNode more) =>
-        string.Join(' ', text.Listed.Where(node => node.Name != more.Name).Append(more).Select(static node => node.Name));
+    private static string JoinNodeNames(NodeListEditor text, ListedNode extraNode) =>
+        string.Join(' ', text.Listed.Where(node => node.Name != extraNode.Name).Append(extraNode).Select(static node => node.Name));
 }

@@ -7,7 +7,7 @@ namespace Membership.Cli.Configuration;
 internal static class NodeStopCommand
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
-    private static readonly TimeSpan PollPace = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
@@ -18,17 +18,17 @@ internal static class NodeStopCommand
         var command = new Command("stop", "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.") { node, at, wait };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = Values.Duration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
-            var place = parse.GetValue(at) ?? context.Socket;
-            await using var daemon = await context.ConnectAsync(place, cancellationToken);
+            var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
+            var endpoint = parse.GetValue(at) ?? context.Socket;
+            await using var daemon = await context.ConnectAsync(endpoint, cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             if (parse.GetValue(node) is { } name && name != status.NodeName)
-                throw new CliException(ErrorCatalogue.OtherNode, ("node", name), ("socket", place), ("self", status.NodeName));
+                throw new CliException(ErrorCatalogue.WrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
             await context.WithinTimeoutAsync(
                 "asking the daemon to leave", token => daemon.CallAsync("Leaving", call => daemon.Admin.LeaveAsync(new LeaveRequest(), call), token), cancellationToken);
-            var watcher = place == context.Socket ? null : context.Socket;
-            await UntilGoneAsync(context, status, place, watcher, limit, cancellationToken);
-            context.Answer(
+            var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
+            await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
+            context.WriteResult(
                 json =>
                 {
                     json.WriteNumber("id", status.Node);
@@ -41,39 +41,39 @@ internal static class NodeStopCommand
     }
 
     // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at --socket reports a view without the node.
-    private static async Task UntilGoneAsync(
-        CommandContext context, GetStatusResponse left, string place, string? watcher, TimeSpan limit, CancellationToken cancellationToken)
+    private static async Task WaitForExitAsync(
+        CommandContext context, GetStatusResponse leavingNode, string endpoint, string? observerEndpoint, TimeSpan limit, CancellationToken cancellationToken)
     {
-        using var time = new CancellationTokenSource(limit, context.Host.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, time.Token);
+        using var deadline = new CancellationTokenSource(limit, context.Host.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            if (watcher is not null)
-                await UntilOutOfViewAsync(context, left.Node, watcher, either.Token);
-            while (await IsThereAsync(context, left.Boot, place, either.Token))
-                await Task.Delay(PollPace, context.Host.Time, either.Token);
+            if (observerEndpoint is not null)
+                await WaitUntilOutOfViewAsync(context, leavingNode.Node, observerEndpoint, linked.Token);
+            while (await IsStillRunningAsync(context, leavingNode.Boot, endpoint, linked.Token))
+                await Task.Delay(PollInterval, context.Host.Time, linked.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CliException(ErrorCatalogue.StillThere, ("node", left.NodeName), ("limit", Durations.Format(limit)));
+            throw new CliException(ErrorCatalogue.LeaveTimedOut, ("node", leavingNode.NodeName), ("limit", Durations.Format(limit)));
         }
     }
 
-    private static async Task UntilOutOfViewAsync(CommandContext context, uint node, string watcher, CancellationToken cancellationToken)
+    private static async Task WaitUntilOutOfViewAsync(CommandContext context, uint node, string observerEndpoint, CancellationToken cancellationToken)
     {
-        await using var daemon = await context.ConnectAsync(watcher, cancellationToken);
+        await using var daemon = await context.ConnectAsync(observerEndpoint, cancellationToken);
         await using var views = new WatchStream<View>(context, "waiting for the current view", token => daemon.WatchViewsAsync(0, token), cancellationToken);
         View view;
         do view = await views.NextAsync();
         while (view.Transitional || view.Members.Any(member => member.Node == node));
     }
 
-    private static async Task<bool> IsThereAsync(CommandContext context, string boot, string place, CancellationToken cancellationToken)
+    private static async Task<bool> IsStillRunningAsync(CommandContext context, string incarnation, string endpoint, CancellationToken cancellationToken)
     {
         try
         {
-            await using var daemon = await context.ConnectAsync(place, cancellationToken);
-            return (await context.ReadStatusAsync(daemon, cancellationToken)).Boot == boot;
+            await using var daemon = await context.ConnectAsync(endpoint, cancellationToken);
+            return (await context.ReadStatusAsync(daemon, cancellationToken)).Boot == incarnation;
         }
         catch (CliException failure) when (failure.Entry.ExitCode == ExitCode.Unreachable)
         {

@@ -16,7 +16,7 @@ internal sealed record DemoAddresses(int Port)
     private const int AttemptsMax = 50;
 
     /// <summary>Returns the address of a node on a link (0 is link A).</summary>
-    public IPEndPoint Of(int node, int link) => new(new IPAddress([127, 0, (byte)link, (byte)(10 + node)]), Port);
+    public IPEndPoint GetEndpoint(int node, int link) => new(new IPAddress([127, 0, (byte)link, (byte)(10 + node)]), Port);
 
     /// <summary>The address of the demo service. Like a virtual IP, it does not belong to any node.</summary>
     public IPEndPoint Service => new(new IPAddress([127, 0, 0, 99]), Port);
@@ -39,7 +39,7 @@ internal sealed record DemoAddresses(int Port)
         {
             for (var link = 0; link < Links; link++)
             {
-                if (!CanBind(Of(node, link), SocketType.Dgram, ProtocolType.Udp) || !CanBind(Of(node, link), SocketType.Stream, ProtocolType.Tcp)) return false;
+                if (!CanBind(GetEndpoint(node, link), SocketType.Dgram, ProtocolType.Udp) || !CanBind(GetEndpoint(node, link), SocketType.Stream, ProtocolType.Tcp)) return false;
             }
         }
 

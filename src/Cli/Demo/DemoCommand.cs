@@ -29,8 +29,8 @@ internal static class DemoCommand
             var count = parse.GetValue(nodes);
             if (count is < 1 or > NodesMax) throw new CliException(ErrorCatalogue.OutOfRange, ("option", "--nodes"), ("value", count), ("minimum", 1), ("maximum", NodesMax));
             var name = parse.GetValue(script);
-            var needed = name switch { TourName => NodesDefault, FailoverName => FailoverScript.Nodes, _ => count };
-            if (needed != count && parse.GetResult(nodes) is { Implicit: false }) throw new CliException(ErrorCatalogue.OptionsExclude, ("option", $"--script {name}"), ("other", $"--nodes {count}"));
+            var needed = name switch { TourName => NodesDefault, FailoverName => FailoverScript.NodeCount, _ => count };
+            if (needed != count && parse.GetResult(nodes) is { Implicit: false }) throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", $"--script {name}"), ("other", $"--nodes {count}"));
             return RunAsync(host, needed, name, parse.GetValue(keep), parse.GetValue(page), parse.GetValue(json), cancellationToken);
         });
         return command;
@@ -38,54 +38,54 @@ internal static class DemoCommand
 
     private static async Task<int> RunAsync(CliHost host, int nodes, string? script, bool keep, bool hasPage, bool json, CancellationToken cancellationToken)
     {
-        var program = DaemonProgram.Find(host);
-        using var ends = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var program = DaemonExecutable.Find(host);
+        using var shutdown = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
         {
             context.Cancel = true; // Clean up before exiting.
-            ends.Cancel();
+            shutdown.Cancel();
         });
         var seed = Random.Shared.Next();
         var addresses = DemoAddresses.Find(nodes, new Random(seed)) ?? throw new CliException(ErrorCatalogue.NoDemoPort, ("nodes", nodes));
         var service = script == TourName ? null : addresses.Service;
-        var resources = service is null ? "" : DemoService.Configuration(Path.Combine(host.ProgramFolder, "mbr"), service, host.Environment("DOTNET_ROOT"));
+        var resources = service is null ? "" : DemoService.BuildConfiguration(Path.Combine(host.ProgramDirectory, "mbr"), service, host.Environment("DOTNET_ROOT"));
         var folder = await DemoFolder.CreateAsync(nodes, addresses, keep, resources);
         var isLive = host.Terminal.IsLive && !json && script is null;
-        await using var daemon = MembershipClient.Create(folder.Socket(nodes));   // Use the last node, because users usually kill the first nodes first.
-        using var page = hasPage ? OwnPage.Open(daemon, 0) : null;
-        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.AddressWithSecret ?? folder.Path) : json ? new JsonOutput(host.Out) : new PlainOutput(host.Out);
+        await using var daemon = MembershipClient.Create(folder.GetSocketPath(nodes));   // Use the last node, because users usually kill the first nodes first.
+        using var page = hasPage ? LocalPageServer.Open(daemon, 0) : null;
+        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.UrlWithToken ?? folder.Path) : json ? new JsonOutput(host.Out) : new PlainOutput(host.Out);
         await using var session = new DemoSession(nodes, program, folder, output, host.Time, seed, service);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ends.Token, session.OutputEnded);
-        await session.NoteAsync($"starting {nodes} daemons ({program}) in {folder.Path}, random seed {seed}");
-        if (service is not null) await session.NoteAsync($"demo service URL: http://{service}");
-        if (page is not null) await session.NoteAsync($"cluster web page: {page.AddressWithSecret}");
-        var pageEnds = page?.RunAsync(either.Token) ?? Task.CompletedTask;
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(shutdown.Token, session.OutputFailed);
+        await session.LogAsync($"starting {nodes} daemons ({program}) in {folder.Path}, random seed {seed}");
+        if (service is not null) await session.LogAsync($"demo service URL: http://{service}");
+        if (page is not null) await session.LogAsync($"cluster web page: {page.UrlWithToken}");
+        var pageTask = page?.RunAsync(linkedSource.Token) ?? Task.CompletedTask;
         try
         {
-            if (script is not null) return await PlayAsync(host, script, session, either.Token);
-            await new DemoDriver(session).RunAsync(isLive && !host.InputIsRedirected ? ConsoleKeys.Read() : null, either.Token);
-            return await session.ReadAsync(picture => picture.Order.DifferenceCount == 0, CancellationToken.None) ? ExitCode.Ok : ExitCode.Failed;
+            if (script is not null) return await RunScriptAsync(host, script, session, linkedSource.Token);
+            await new DemoDriver(session).RunAsync(isLive && !host.InputIsRedirected ? ConsoleKeys.Read() : null, linkedSource.Token);
+            return await session.ReadAsync(state => state.OrderVerifier.DifferenceCount == 0, CancellationToken.None) ? ExitCode.Ok : ExitCode.Failed;
         }
         catch (OperationCanceledException) when (session.OutputError is { } error)
         {
             throw error;
         }
-        catch (OperationCanceledException) when (ends.IsCancellationRequested && script is null)
+        catch (OperationCanceledException) when (shutdown.IsCancellationRequested && script is null)
         {
             return ExitCode.Ok; // A signal is the normal way to stop a non-interactive demo.
         }
         finally
         {
-            await ends.CancelAsync();
-            await pageEnds;
+            await shutdown.CancelAsync();
+            await pageTask;
         }
     }
 
-    private static async Task<int> PlayAsync(CliHost host, string script, DemoSession session, CancellationToken cancellationToken)
+    private static async Task<int> RunScriptAsync(CliHost host, string script, DemoSession session, CancellationToken cancellationToken)
     {
-        var happened = script == TourName
+        var passed = script == TourName
             ? await new Tour(session, host.Time, host.Terminal.IsLive ? ReadingPause : TimeSpan.Zero).RunAsync(cancellationToken)
             : await new FailoverScript(session, host.Time).RunAsync(cancellationToken);
-        return happened ? ExitCode.Ok : ExitCode.Failed;
+        return passed ? ExitCode.Ok : ExitCode.Failed;
     }
 }

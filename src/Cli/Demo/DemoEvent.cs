@@ -16,16 +16,16 @@ internal abstract record DemoEvent
     public sealed record Exited(int Node, int Code, bool Expected) : DemoEvent;
 
     /// <summary>A node's stream of views and messages was opened.</summary>
-    public sealed record StreamBegan(int Node) : DemoEvent;
+    public sealed record StreamOpened(int Node) : DemoEvent;
 
     /// <summary>A batch of events arrived on a node's stream.</summary>
-    public sealed record Stream(int Node, IReadOnlyList<RingEvent> Piece) : DemoEvent;
+    public sealed record Stream(int Node, IReadOnlyList<RingEvent> Events) : DemoEvent;
 
     /// <summary>A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="Exited"/> reports separately.</summary>
-    public sealed record StreamEnded(int Node, string? Why) : DemoEvent;
+    public sealed record StreamEnded(int Node, string? Reason) : DemoEvent;
 
     /// <summary>A status request to a node completed. The response is null if the request timed out.</summary>
-    public sealed record Status(int Node, GetStatusResponse? Answer) : DemoEvent;
+    public sealed record Status(int Node, GetStatusResponse? Response) : DemoEvent;
 
     /// <summary>Receipts arrived for messages sent through a node.</summary>
     public sealed record Receipts(int Node, int Delivered, int Failed) : DemoEvent;
@@ -34,25 +34,25 @@ internal abstract record DemoEvent
     public sealed record Resources(int Node, ResourceTable Table) : DemoEvent;
 
     /// <summary>A request to the demo service succeeded or failed.</summary>
-    public sealed record Answered(Answer Answer) : DemoEvent;
+    public sealed record RequestCompleted(RequestResult Result) : DemoEvent;
 
     /// <summary>Resets the request statistics of the demo service.</summary>
-    public sealed record CountBegins : DemoEvent;
+    public sealed record StatisticsReset : DemoEvent;
 
     /// <summary>The injected faults changed.</summary>
     public sealed record Faults(FaultPlan Plan) : DemoEvent;
 
     /// <summary>A node's ring thread was frozen for the given duration.</summary>
-    public sealed record Frozen(int Node, TimeSpan For) : DemoEvent;
+    public sealed record Frozen(int Node, TimeSpan Duration) : DemoEvent;
 
     /// <summary>A line of text to show to the user.</summary>
     public sealed record Note(string Text) : DemoEvent;
 
     /// <summary>A script step finished. Carries the request statistics for the step. <c>Failure</c> is null if the step passed.</summary>
-    public sealed record StepEnded(string Title, string? Failure, AnswerCount Heard) : DemoEvent;
+    public sealed record StepEnded(string Title, string? Failure, RequestStatistics Statistics) : DemoEvent;
 
     /// <summary>Registers a waiter for a condition. The event loop handles this event itself and does not apply it to the cluster state.</summary>
-    public sealed record Waits(Waiter Waiter) : DemoEvent;
+    public sealed record WaiterAdded(ConditionWaiter Waiter) : DemoEvent;
 
     /// <summary>A periodic timer tick that makes the event loop check the waiters and refresh the screen.</summary>
     public sealed record Tick : DemoEvent;

@@ -8,7 +8,7 @@ namespace Membership.Cli.Demo;
 internal sealed class DemoFolder : IDisposable
 {
     private const string Prefix = "membership-demo.";
-    private const string KeepMark = "keep";
+    private const string KeepMarkerFile = "keep";
     private const int KeyBytes = 32;
     private const int RootBytesMax = 46; // Keeps socket paths within the 107-byte limit of a Unix socket address.
     private readonly bool _keep;
@@ -23,7 +23,7 @@ internal sealed class DemoFolder : IDisposable
     public string Path { get; }
 
     /// <summary>The path of the cluster's configuration file.</summary>
-    public string Configuration => System.IO.Path.Combine(Path, "membership.yaml");
+    public string ConfigurationPath => System.IO.Path.Combine(Path, "membership.yaml");
 
     /// <summary>Creates the directory with a configuration and a new key. Also removes directories left behind by killed demos.</summary>
     /// <param name="nodes">The number of nodes.</param>
@@ -34,7 +34,7 @@ internal sealed class DemoFolder : IDisposable
     {
         var root = System.IO.Path.GetTempPath();
         if (root.Length > RootBytesMax) root = "/tmp/";
-        await RemoveLeftOversAsync(root);
+        await RemoveStaleDirectoriesAsync(root);
         var path = System.IO.Path.Combine(root, $"{Prefix}{Environment.ProcessId}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4))}");
         Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var folder = new DemoFolder(path, keep);
@@ -51,16 +51,16 @@ internal sealed class DemoFolder : IDisposable
     }
 
     /// <summary>Returns the socket path of a node's daemon.</summary>
-    public string Socket(int node) => System.IO.Path.Combine(Path, $"n{node}.sock");
+    public string GetSocketPath(int node) => System.IO.Path.Combine(Path, $"n{node}.sock");
 
     /// <summary>Returns the directory in which a node persists its state across restarts.</summary>
-    public string State(int node) => System.IO.Path.Combine(Path, $"n{node}.state");
+    public string GetStateDirectory(int node) => System.IO.Path.Combine(Path, $"n{node}.state");
 
     /// <summary>Returns the directory of a node's keeper (its resource executor). Must match the path that the daemon chooses.</summary>
-    public string Keeper(int node) => System.IO.Path.Combine(State(node), "keeper");
+    public string GetKeeperDirectory(int node) => System.IO.Path.Combine(GetStateDirectory(node), "keeper");
 
     /// <summary>Returns the node id for a keeper directory, or null if the directory does not belong to a demo.</summary>
-    public static int? NodeOfKeeper(string directory)
+    public static int? ParseNodeFromKeeperDirectory(string directory)
     {
         var state = System.IO.Path.GetFileName(System.IO.Path.GetDirectoryName(directory)) ?? "";
         var name = System.IO.Path.GetFileNameWithoutExtension(state);
@@ -68,7 +68,7 @@ internal sealed class DemoFolder : IDisposable
     }
 
     /// <summary>Returns the log file of a node's daemon. The daemon appends to it across restarts.</summary>
-    public string Log(int node) => System.IO.Path.Combine(Path, $"n{node}.log");
+    public string GetLogPath(int node) => System.IO.Path.Combine(Path, $"n{node}.log");
 
     /// <summary>Deletes the directory and its contents, unless it is to be kept.</summary>
     public void Dispose()
@@ -78,16 +78,16 @@ internal sealed class DemoFolder : IDisposable
 
     private void Write(int nodes, DemoAddresses addresses, string resources)
     {
-        if (_keep) File.WriteAllText(System.IO.Path.Combine(Path, KeepMark), "made by mbr demo --keep\n");
+        if (_keep) File.WriteAllText(System.IO.Path.Combine(Path, KeepMarkerFile), "made by mbr demo --keep\n");
         WritePrivate(System.IO.Path.Combine(Path, "demo.key"), $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes))}\n");
         var yaml = new StringBuilder("cluster: demo\nkey_file: demo.key\ntiming: lan\nquorum: { mode: majority }\nnodes:\n");
         for (var node = 1; node <= nodes; node++)
         {
-            var links = string.Join(", ", Enumerable.Range(0, DemoAddresses.Links).Select(link => $"\"{addresses.Of(node, link)}\""));
+            var links = string.Join(", ", Enumerable.Range(0, DemoAddresses.Links).Select(link => $"\"{addresses.GetEndpoint(node, link)}\""));
             yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, links: [{links}] }}\n");
         }
 
-        WritePrivate(Configuration, yaml.Append(resources).ToString());
+        WritePrivate(ConfigurationPath, yaml.Append(resources).ToString());
     }
 
     private static void WritePrivate(string path, string text)
@@ -102,13 +102,13 @@ internal sealed class DemoFolder : IDisposable
     }
 
     // A killed demo cannot clean up. The process id in the directory name shows whether its demo still runs. Other users' directories are skipped.
-    private static async Task RemoveLeftOversAsync(string root)
+    private static async Task RemoveStaleDirectoriesAsync(string root)
     {
         foreach (var path in Directory.EnumerateDirectories(root, Prefix + "*"))
         {
             var process = System.IO.Path.GetFileName(path)[Prefix.Length..].Split('.')[0];
-            if (Directory.Exists($"/proc/{process}") || File.Exists(System.IO.Path.Combine(path, KeepMark))) continue;
-            await KeptProcesses.EndAsync(path + "/", TimeProvider.System); // The kernel killed the demo's daemons, but not their keepers.
+            if (Directory.Exists($"/proc/{process}") || File.Exists(System.IO.Path.Combine(path, KeepMarkerFile))) continue;
+            await KeeperProcesses.KillAllAsync(path + "/", TimeProvider.System); // The kernel killed the demo's daemons, but not their keepers.
             try
             {
                 Directory.Delete(path, recursive: true);

@@ -9,26 +9,26 @@ internal interface IDemoOutput : IDisposable
     /// <summary>Reports one event.</summary>
     /// <param name="at">The time since the demo started.</param>
     /// <param name="text">The human-readable description.</param>
-    /// <param name="about">The event itself, for machine-readable output.</param>
-    void Line(TimeSpan at, string text, DemoEvent about);
+    /// <param name="demoEvent">The event itself, for machine-readable output.</param>
+    void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent);
 
     /// <summary>Refreshes the output. Called whenever the cluster state may have changed.</summary>
-    void Show(ClusterPicture picture);
+    void Refresh(DemoClusterState state);
 }
 
 /// <summary>Plain text output for files, pipes and scripted demos. Prints one line per event and, periodically, the result of the message order check.</summary>
 internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
 {
-    private static readonly TimeSpan OrderPace = TimeSpan.FromSeconds(5);
-    private TimeSpan _lastOrder;
+    private static readonly TimeSpan OrderReportInterval = TimeSpan.FromSeconds(5);
+    private TimeSpan _lastOrderReportAt;
 
-    public void Line(TimeSpan at, string text, DemoEvent about) => Write(at, text);
+    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => Write(at, text);
 
-    public void Show(ClusterPicture picture)
+    public void Refresh(DemoClusterState state)
     {
-        if (picture.Elapsed - _lastOrder < OrderPace) return;
-        _lastOrder = picture.Elapsed;
-        foreach (var component in picture.Order.Components()) Write(picture.Elapsed, DemoText.Order(component, picture.Order));
+        if (state.Elapsed - _lastOrderReportAt < OrderReportInterval) return;
+        _lastOrderReportAt = state.Elapsed;
+        foreach (var component in state.OrderVerifier.GetPartitions()) Write(state.Elapsed, DemoText.FormatOrder(component, state.OrderVerifier));
     }
 
     public void Dispose()
@@ -41,60 +41,60 @@ internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
 /// <summary>Machine-readable demo output with one JSON object per line.</summary>
 internal sealed class JsonOutput(TextWriter writer) : IDemoOutput
 {
-    private static readonly TimeSpan StatePace = TimeSpan.FromSeconds(1);
-    private TimeSpan _lastState;
+    private static readonly TimeSpan StateReportInterval = TimeSpan.FromSeconds(1);
+    private TimeSpan _lastStateReportAt;
 
-    public void Line(TimeSpan at, string text, DemoEvent about) => writer.WriteLine(JsonText.Object(json =>
+    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => writer.WriteLine(JsonText.FormatObject(json =>
     {
         json.WriteString("event", "note");
         json.WriteNumber("at_ms", (long)at.TotalMilliseconds);
         json.WriteString("text", text);
-        if (about is not DemoEvent.StepEnded step) return;
+        if (demoEvent is not DemoEvent.StepEnded step) return;
         json.WriteString("step", step.Title);
         json.WriteBoolean("passed", step.Failure is null);
-        WriteHeard(json, step.Heard);
+        WriteRequestStatistics(json, step.Statistics);
     }));
 
-    public void Show(ClusterPicture picture)
+    public void Refresh(DemoClusterState state)
     {
-        if (picture.Elapsed - _lastState < StatePace) return;
-        _lastState = picture.Elapsed;
-        writer.WriteLine(JsonText.Object(json => Write(json, picture)));
+        if (state.Elapsed - _lastStateReportAt < StateReportInterval) return;
+        _lastStateReportAt = state.Elapsed;
+        writer.WriteLine(JsonText.FormatObject(json => Write(json, state)));
     }
 
     public void Dispose()
     {
     }
 
-    private static void Write(Utf8JsonWriter json, ClusterPicture picture)
+    private static void Write(Utf8JsonWriter json, DemoClusterState state)
     {
         json.WriteString("event", "state");
-        json.WriteNumber("at_ms", (long)picture.Elapsed.TotalMilliseconds);
-        json.WriteNumber("messages_compared", picture.Order.Confirmed);
-        json.WriteNumber("differences", picture.Order.DifferenceCount);
-        if (picture.Service is { } service)
+        json.WriteNumber("at_ms", (long)state.Elapsed.TotalMilliseconds);
+        json.WriteNumber("messages_compared", state.OrderVerifier.Confirmed);
+        json.WriteNumber("differences", state.OrderVerifier.DifferenceCount);
+        if (state.Service is { } service)
         {
             json.WriteStartObject("service");
             json.WriteString("state", service.State.ToString().ToLowerInvariant());
             json.WriteNumber("node", service.Owner);
-            WriteHeard(json, picture.Answers.Count);
+            WriteRequestStatistics(json, state.Availability.Statistics);
             json.WriteEndObject();
         }
 
-        json.WriteObjects("components", picture.Order.Components(), component =>
+        json.WriteObjects("components", state.OrderVerifier.GetPartitions(), component =>
         {
             json.WriteString("view", component.View);
             json.WriteArray("nodes", component.Nodes, json.WriteNumberValue);
-            json.WriteNumber("messages", component.Common);
-            json.WriteString("hash", DemoText.Hash(component.Hash));
+            json.WriteNumber("messages", component.CommonMessages);
+            json.WriteString("hash", DemoText.FormatHash(component.Hash));
         });
     }
 
-    private static void WriteHeard(Utf8JsonWriter json, AnswerCount heard)
+    private static void WriteRequestStatistics(Utf8JsonWriter json, RequestStatistics statistics)
     {
-        json.WriteNumber("answers", heard.Answers);
-        json.WriteNumber("lost", heard.Lost);
-        json.WriteNumber("second_owner", heard.Stale);
-        json.WriteNumber("silence_ms", (long)Math.Round(heard.Silence.TotalMilliseconds));
+        json.WriteNumber("answers", statistics.Succeeded);
+        json.WriteNumber("lost", statistics.Failed);
+        json.WriteNumber("second_owner", statistics.SplitBrainResponses);
+        json.WriteNumber("silence_ms", (long)Math.Round(statistics.LongestDowntime.TotalMilliseconds));
     }
 }

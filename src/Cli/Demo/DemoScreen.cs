@@ -6,13 +6,13 @@ namespace Membership.Cli.Demo;
 /// <summary>The demo's live terminal screen. Shows nodes, links, partitions, the message order check and recent events, and is redrawn on changes.</summary>
 internal sealed class DemoScreen : IDemoOutput
 {
-    private const string Enter = "\x1b[?1049h\x1b[?25l";
-    private const string Leave = "\x1b[?25h\x1b[?1049l";
-    private const string Home = "\x1b[H";
+    private const string EnterAlternateScreen = "\x1b[?1049h\x1b[?25l";
+    private const string LeaveAlternateScreen = "\x1b[?25h\x1b[?1049l";
+    private const string CursorHome = "\x1b[H";
     private const string ClearLine = "\x1b[K";
     private const string ClearBelow = "\x1b[J";
-    private const int HappeningsShown = 10;
-    private static readonly TimeSpan DrawPace = TimeSpan.FromMilliseconds(100);
+    private const int LogEntriesShown = 10;
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
     private readonly TextWriter _writer;
     private readonly Terminal _terminal;
     private readonly string _folder;
@@ -25,105 +25,105 @@ internal sealed class DemoScreen : IDemoOutput
         _writer = writer;
         _terminal = terminal;
         _folder = folder;
-        _writer.Write(Enter);
+        _writer.Write(EnterAlternateScreen);
     }
 
-    public void Line(TimeSpan at, string text, DemoEvent about) => _lastLine = text; // The cluster state stores the log, and Refresh draws its newest entries.
+    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => _lastLine = text; // The cluster state stores the log, and Refresh draws its newest entries.
 
-    public void Show(ClusterPicture picture)
+    public void Refresh(DemoClusterState state)
     {
-        if (_lastDraw != TimeSpan.MinValue && picture.Elapsed - _lastDraw < DrawPace) return;
-        _lastDraw = picture.Elapsed;
+        if (_lastDraw != TimeSpan.MinValue && state.Elapsed - _lastDraw < RedrawInterval) return;
+        _lastDraw = state.Elapsed;
         using var text = new StringWriter();
-        Draw(picture, _terminal.Resized(), _folder).WriteTo(text);
-        _writer.Write(Home + text.ToString().ReplaceLineEndings(ClearLine + "\n") + ClearBelow);
+        Draw(state, _terminal.WithCurrentSize(), _folder).WriteTo(text);
+        _writer.Write(CursorHome + text.ToString().ReplaceLineEndings(ClearLine + "\n") + ClearBelow);
     }
 
     /// <summary>Restores the terminal's normal screen and prints the last log line on it.</summary>
-    public void Dispose() => _writer.Write($"{Leave}{_lastLine}\n");
+    public void Dispose() => _writer.Write($"{LeaveAlternateScreen}{_lastLine}\n");
 
     /// <summary>Draws the whole screen. If it is too tall for the terminal, the event log is shortened first.</summary>
-    internal static Screen Draw(ClusterPicture picture, Terminal terminal, string folder)
+    internal static Screen Draw(DemoClusterState cluster, Terminal terminal, string folder)
     {
         var keys = new Screen(terminal);
-        keys.Line();
-        keys.Line(new Span($" 1-{picture.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
+        keys.AddLine();
+        keys.AddLine(new Span($" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
 
         var screen = new Screen(terminal);
-        screen.Line(new Span($" membership demo  {picture.Nodes.Count} nodes on this host  {folder}"));
-        screen.Line(new Span(" faults: "), picture.Faults.IsNone ? new Span("none") : new Span(picture.Faults.Describe(picture.Nodes.Count), Tone.Warning));
-        screen.Line();
-        NodeTable(picture).WriteTo(screen);
-        screen.Line();
-        foreach (var component in picture.Order.Components())
-            screen.Line(new Span($" {DemoText.Order(component, picture.Order)}", picture.Order.DifferenceCount > 0 ? Tone.Bad : Tone.Good));
-        screen.Line(new Span($" total: {DemoText.Count(picture.Order.Confirmed)} messages compared between nodes, {DemoText.Count(picture.Receipts)} sends confirmed, {DemoText.Count(picture.Failed)} sends failed"));
-        if (picture.Service is { } service)
+        screen.AddLine(new Span($" membership demo  {cluster.Nodes.Count} nodes on this host  {folder}"));
+        screen.AddLine(new Span(" faults: "), cluster.Faults.IsNone ? new Span("none") : new Span(cluster.Faults.Describe(cluster.Nodes.Count), TextStyle.Warning));
+        screen.AddLine();
+        BuildNodeTable(cluster).WriteTo(screen);
+        screen.AddLine();
+        foreach (var component in cluster.OrderVerifier.GetPartitions())
+            screen.AddLine(new Span($" {DemoText.FormatOrder(component, cluster.OrderVerifier)}", cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
+        screen.AddLine(new Span($" total: {DemoText.FormatCount(cluster.OrderVerifier.Confirmed)} messages compared between nodes, {DemoText.FormatCount(cluster.Receipts)} sends confirmed, {DemoText.FormatCount(cluster.Failed)} sends failed"));
+        if (cluster.Service is { } service)
         {
-            screen.Line(new Span($" http://{picture.ServiceAddress} is served by resource {DemoText.Service(service)}"));
-            screen.Line(new Span($" since the last key press: {DemoText.Answers(picture.Answers.Count)}", picture.Answers.Count.Stale > 0 ? Tone.Bad : Tone.Good));
+            screen.AddLine(new Span($" http://{cluster.ServiceAddress} is served by resource {DemoText.FormatService(service)}"));
+            screen.AddLine(new Span($" since the last key press: {DemoText.FormatRequestStatistics(cluster.Availability.Statistics)}", cluster.Availability.Statistics.SplitBrainResponses > 0 ? TextStyle.Bad : TextStyle.Good));
         }
 
-        screen.Line();
-        screen.Latest(
-            picture.Happenings.TakeLast(HappeningsShown).Select(static happening => (IReadOnlyList<Span>)
-                [new Span(happening.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), Tone.Dim), new Span($"  {happening.Text}")]),
-            below: keys.Height);
-        screen.Below(keys);
+        screen.AddLine();
+        screen.AddMostRecent(
+            cluster.LogEntries.TakeLast(LogEntriesShown).Select(static entry => (IReadOnlyList<Span>)
+                [new Span(entry.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), TextStyle.Dim), new Span($"  {entry.Text}")]),
+            reservedRows: keys.Height);
+        screen.Append(keys);
         return screen;
     }
 
-    private static Table NodeTable(ClusterPicture picture)
+    private static Table BuildNodeTable(DemoClusterState cluster)
     {
         var table = new Table("NODE", "STATE", "PROCESS", "VIEW", "MEMBERS", "QUORUM", "LINK A", "LINK B", "MSG/s");
-        foreach (var node in picture.Nodes)
+        foreach (var node in cluster.Nodes)
         {
-            table.Row(
+            table.AddRow(
                 new Span($"n{node.Id}"),
-                State(node),
+                FormatState(node),
                 new Span(node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "-"),
                 new Span(node.View?.Number.ToString(CultureInfo.InvariantCulture) ?? "-"),
-                new Span(node.View is null ? "-" : DemoText.Nodes(node.Members)),
-                Quorum(node),
-                Links(node, "A"),
-                Links(node, "B"),
+                new Span(node.View is null ? "-" : DemoText.FormatNodes(node.Members)),
+                FormatQuorum(node),
+                FormatLinks(node, "A"),
+                FormatLinks(node, "B"),
                 new Span(node.View is null ? "-" : node.Rate.ToString("0", CultureInfo.InvariantCulture)));
         }
 
         return table;
     }
 
-    private static Span State(NodePicture node)
+    private static Span FormatState(DemoNodeState node)
     {
-        if (node.ProcessId is null) return new Span("stopped", Tone.Bad);
-        if (node.FrozenUntil is not null) return new Span("frozen", Tone.Warning);
-        if (node.View is null) return new Span("starting", Tone.Warning);
-        if (node.Status is null) return new Span("no response", Tone.Warning);
-        return node.InTransition || node.Status.RingState != "operational" ? new Span(node.Status.RingState, Tone.Warning) : new Span("member", Tone.Good);
+        if (node.ProcessId is null) return new Span("stopped", TextStyle.Bad);
+        if (node.FrozenUntil is not null) return new Span("frozen", TextStyle.Warning);
+        if (node.View is null) return new Span("starting", TextStyle.Warning);
+        if (node.Status is null) return new Span("no response", TextStyle.Warning);
+        return node.InTransition || node.Status.RingState != "operational" ? new Span(node.Status.RingState, TextStyle.Warning) : new Span("member", TextStyle.Good);
     }
 
-    private static Span Quorum(NodePicture node) => node.Status switch
+    private static Span FormatQuorum(DemoNodeState node) => node.Status switch
     {
         null => new Span("-"),
-        { Quorate: true } status => new Span($"yes {status.Votes}/{status.VotesExpected}", Tone.Good),
-        var status => new Span($"no {status.Votes}/{status.VotesExpected}", Tone.Bad),
+        { Quorate: true } status => new Span($"yes {status.Votes}/{status.VotesExpected}", TextStyle.Good),
+        var status => new Span($"no {status.Votes}/{status.VotesExpected}", TextStyle.Bad),
     };
 
     // Summarizes the named link to all peers, with the median of the measured round-trip times. Example: "4 up 180 us".
-    private static Span Links(NodePicture node, string name)
+    private static Span FormatLinks(DemoNodeState node, string name)
     {
         if (node.Status is null) return new Span("-");
         var links = node.Status.Nodes.SelectMany(peer => peer.Links).Where(link => link.Name == name).ToList();
         var parts = new List<string>();
-        foreach (var (state, word) in ((LinkState, string)[])[(LinkState.Up, "up"), (LinkState.OneWay, "one-way"), (LinkState.Down, "down")])
+        foreach (var (state, label) in ((LinkState, string)[])[(LinkState.Up, "up"), (LinkState.OneWay, "one-way"), (LinkState.Down, "down")])
         {
             var count = links.Count(link => link.State == state);
-            if (count > 0) parts.Add($"{count.ToString(CultureInfo.InvariantCulture)} {word}");
+            if (count > 0) parts.Add($"{count.ToString(CultureInfo.InvariantCulture)} {label}");
         }
 
-        var trips = links.Where(link => link.RttUs > 0).Select(link => link.RttUs).Order().ToList();
-        if (trips.Count > 0) parts.Add($"{trips[trips.Count / 2].ToString(CultureInfo.InvariantCulture)} us");
-        var tone = links.Exists(static link => link.State == LinkState.Down) ? Tone.Bad : links.Exists(static link => link.State == LinkState.OneWay) ? Tone.Warning : Tone.Good;
+        var roundTripTimes = links.Where(link => link.RttUs > 0).Select(link => link.RttUs).Order().ToList();
+        if (roundTripTimes.Count > 0) parts.Add($"{roundTripTimes[roundTripTimes.Count / 2].ToString(CultureInfo.InvariantCulture)} us");
+        var tone = links.Exists(static link => link.State == LinkState.Down) ? TextStyle.Bad : links.Exists(static link => link.State == LinkState.OneWay) ? TextStyle.Warning : TextStyle.Good;
         return parts.Count == 0 ? new Span("-") : new Span(string.Join(' ', parts), tone);
     }
 }

@@ -16,65 +16,65 @@ internal static class DemoService
     /// <summary>The name of the resource in the demo's configuration.</summary>
     public const string ResourceName = "web";
 
-    private const string Verb = "demo-service";
+    private const string CommandName = "demo-service";
     private const int Backlog = 256;
     private const int RequestBytesMax = 4096;
     private const int SocketLevel = 1;   // SOL_SOCKET
     private const int ReusePort = 15;    // SO_REUSEPORT
-    private static readonly TimeSpan RequestLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Builds the <c>resources</c> section of the configuration that makes the cluster run this service.</summary>
     /// <param name="program">The path of the <c>mbr</c> executable.</param>
     /// <param name="address">The address on which the service listens.</param>
-    /// <param name="runtime">The value of DOTNET_ROOT, which the keeper does not pass on. Null if the runtime is in its default location.</param>
-    public static string Configuration(string program, IPEndPoint address, string? runtime)
+    /// <param name="dotnetRoot">The value of DOTNET_ROOT, which the keeper does not pass on. Null if the runtime is in its default location.</param>
+    public static string BuildConfiguration(string program, IPEndPoint address, string? dotnetRoot)
     {
-        var environment = runtime is null ? "" : $", environment: {{ DOTNET_ROOT: {Quoted(runtime)} }}";
-        return $"resources:\n  - {{ name: {ResourceName}, type: process, command: [{Quoted(program)}, {Verb}, --address, \"{address}\"]{environment}, stop_timeout: 5s }}\n";
+        var environment = dotnetRoot is null ? "" : $", environment: {{ DOTNET_ROOT: {Quote(dotnetRoot)} }}";
+        return $"resources:\n  - {{ name: {ResourceName}, type: process, command: [{Quote(program)}, {CommandName}, --address, \"{address}\"]{environment}, stop_timeout: 5s }}\n";
     }
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
         var address = new Option<string>("--address") { Required = true, HelpName = "IP:PORT" };
-        var command = new Command(Verb, "Run the HTTP service that mbr demo uses as its cluster resource.") { address };
+        var command = new Command(CommandName, "Run the HTTP service that mbr demo uses as its cluster resource.") { address };
         command.Hidden = true;
         command.SetAction(async (parse, cancellationToken) =>
         {
-            var named = parse.GetValue(address);
-            if (!IPEndPoint.TryParse(named ?? "", out var place)) throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"--address must be IP:PORT, but is {named}"), ("help", "mbr demo --help"));
-            await ServeAsync(place, ServiceStart.OfHold(host.Environment(ServiceStart.HoldVariable)), host.Time, cancellationToken);
+            var addressText = parse.GetValue(address);
+            if (!IPEndPoint.TryParse(addressText ?? "", out var endpoint)) throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"--address must be IP:PORT, but is {addressText}"), ("help", "mbr demo --help"));
+            await ServeAsync(endpoint, ServiceInstance.FromHoldVariable(host.Environment(ServiceInstance.HoldVariable)), host.Time, cancellationToken);
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static async Task ServeAsync(IPEndPoint address, ServiceStart self, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task ServeAsync(IPEndPoint address, ServiceInstance instance, TimeProvider time, CancellationToken cancellationToken)
     {
         using var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         listener.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
         listener.Bind(address);
         listener.Listen(Backlog);
-        var answer = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {self.Text.Length + 1}\r\nConnection: close\r\n\r\n{self.Text}\n"));
-        var open = new List<Task>();
+        var response = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n{instance.Text}\n"));
+        var pending = new List<Task>();
         try
         {
             while (true)
             {
-                open.Add(AnswerAsync(await listener.AcceptAsync(cancellationToken), answer, time));
-                open.RemoveAll(request => request.IsCompleted);
+                pending.Add(RespondAsync(await listener.AcceptAsync(cancellationToken), response, time));
+                pending.RemoveAll(request => request.IsCompleted);
             }
         }
         catch (OperationCanceledException)
         {
             listener.Close(); // Stop accepting connections, but finish the requests already accepted.
-            await Task.WhenAll(open);
+            await Task.WhenAll(pending);
         }
     }
 
-    private static async Task AnswerAsync(Socket connection, byte[] answer, TimeProvider time)
+    private static async Task RespondAsync(Socket connection, byte[] response, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(RequestLimit, time);
+        using var timeout = new CancellationTokenSource(RequestTimeout, time);
         using (connection)
         {
             try
@@ -83,15 +83,15 @@ internal static class DemoService
                 var length = 0;
                 while (!request.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
                 {
-                    var read = await connection.ReceiveAsync(request.AsMemory(length), limit.Token);
+                    var read = await connection.ReceiveAsync(request.AsMemory(length), timeout.Token);
                     if (read == 0) return; // The client disconnected, or the request is not one that this service understands.
                     length += read;
                 }
 
-                await connection.SendAsync(answer, limit.Token);
+                await connection.SendAsync(response, timeout.Token);
                 connection.Shutdown(SocketShutdown.Send);
             }
-            catch (Exception gone) when (gone is SocketException or OperationCanceledException)
+            catch (Exception error) when (error is SocketException or OperationCanceledException)
             {
                 // The client disconnected or timed out.
             }
@@ -99,5 +99,5 @@ internal static class DemoService
     }
 
     // A JSON string is also a valid YAML string.
-    private static string Quoted(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
+    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 }

@@ -9,52 +9,52 @@ namespace Membership.Cli.Demo;
 internal sealed class DemoSession : IAsyncDisposable
 {
     /// <summary>The default message rate of all nodes combined, in messages per second.</summary>
-    public const double DefaultPumpRate = 400;
+    public const double DefaultMessageRate = 400;
 
     private const int EventsMax = 16_384;
-    private static readonly TimeSpan TickPace = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The time that daemons get to stop during cleanup. It is short so that Ctrl-C ends the demo promptly.</summary>
-    private static readonly TimeSpan CleanUpLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly DemoWorld _world;
-    private readonly ClusterPicture _picture;
+    private readonly DemoEnvironment _environment;
+    private readonly DemoClusterState _state;
     private readonly IDemoOutput _output;
     private readonly Channel<DemoEvent> _events;
-    private readonly List<Waiter> _waiters = []; // Used only by the event loop.
+    private readonly List<ConditionWaiter> _waiters = []; // Used only by the event loop.
     private readonly NodeRunner?[] _runners;     // Used only by the driver.
     private readonly List<Task> _freezes = [];   // Used only by the driver.
-    private readonly CancellationTokenSource _ended = new();
-    private readonly CancellationTokenSource _outputEnded = new();
+    private readonly CancellationTokenSource _shutdown = new();
+    private readonly CancellationTokenSource _outputFailed = new();
     private readonly Task _loop;
     private readonly Task _ticks;
-    private readonly Task _asking;
+    private readonly Task _serviceRequests;
 
     /// <summary>Creates a demo with all nodes stopped and takes ownership of <paramref name="folder"/>. <paramref name="service"/> is the demo service's address, or null if there is no service.</summary>
     public DemoSession(int nodes, string program, DemoFolder folder, IDemoOutput output, TimeProvider time, int seed, IPEndPoint? service = null)
     {
         _events = Channel.CreateBounded<DemoEvent>(new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
-        _world = new DemoWorld(nodes, program, folder, new ChildStarter(), _events.Writer, time, service, seed);
-        _picture = new ClusterPicture(nodes, time, service);
+        _environment = new DemoEnvironment(nodes, program, folder, new ChildProcessLauncher(), _events.Writer, time, service, seed);
+        _state = new DemoClusterState(nodes, time, service);
         _output = output;
         _runners = new NodeRunner?[nodes + 1];
-        _loop = OwnPictureAsync();
-        _ticks = TickAsync(_ended.Token);
-        _asking = service is null ? Task.CompletedTask : new ServiceClient(service, _events.Writer, time).RunAsync(_ended.Token);
+        _loop = RunEventLoopAsync();
+        _ticks = TickAsync(_shutdown.Token);
+        _serviceRequests = service is null ? Task.CompletedTask : new ServiceClient(service, _events.Writer, time).RunAsync(_shutdown.Token);
     }
 
     /// <summary>All node ids in ascending order.</summary>
-    public IReadOnlyList<int> Nodes => [.. Enumerable.Range(1, _world.Nodes)];
+    public IReadOnlyList<int> Nodes => [.. Enumerable.Range(1, _environment.Nodes)];
 
     /// <summary>The directory that holds the logs and sockets.</summary>
-    public DemoFolder Folder => _world.Folder;
+    public DemoFolder Folder => _environment.Folder;
 
     /// <summary>The currently injected faults.</summary>
-    public FaultPlan Faults => _world.Faults;
+    public FaultPlan Faults => _environment.Faults;
 
     /// <summary>Cancelled when writing the output fails. <see cref="OutputError"/> holds the cause.</summary>
-    public CancellationToken OutputEnded => _outputEnded.Token;
+    public CancellationToken OutputFailed => _outputFailed.Token;
 
     /// <summary>The error that occurred while writing the output, or null.</summary>
     public IOException? OutputError { get; private set; }
@@ -63,7 +63,7 @@ internal sealed class DemoSession : IAsyncDisposable
     public bool IsRunning(int node) => _runners[node] is { HasExited: false };
 
     /// <summary>Sets the message rate of all nodes combined, in messages per second. 0 stops sending.</summary>
-    public void Pump(double rate) => _world.PumpRate = rate;
+    public void SetMessageRate(double rate) => _environment.MessageRate = rate;
 
     /// <summary>Starts the daemons of the given nodes.</summary>
     public async Task StartAsync(IEnumerable<int> nodes)
@@ -71,7 +71,7 @@ internal sealed class DemoSession : IAsyncDisposable
         foreach (var node in nodes)
         {
             if (_runners[node] is { } former) await former.DisposeAsync();
-            _runners[node] = await NodeRunner.StartAsync(node, _world);
+            _runners[node] = await NodeRunner.StartAsync(node, _environment);
         }
     }
 
@@ -79,7 +79,7 @@ internal sealed class DemoSession : IAsyncDisposable
     public async Task KillAsync(int node)
     {
         _runners[node]?.Kill();
-        await NoteAsync($"n{node}: killed with SIGKILL");
+        await LogAsync($"n{node}: killed with SIGKILL");
     }
 
     /// <summary>Simulates a power failure: isolates the node so that its peers get no notice, then kills its daemon, keeper and resources.</summary>
@@ -87,29 +87,29 @@ internal sealed class DemoSession : IAsyncDisposable
     {
         await SetFaultsAsync(Faults with { Minority = [node] }, cancellationToken);
         await KillAsync(node);
-        if (_runners[node] is { } runner) await runner.ExitAsync(cancellationToken);
-        await KeptProcesses.EndAsync(Folder.Keeper(node), _world.Time);
+        if (_runners[node] is { } runner) await runner.WaitForExitAsync(cancellationToken);
+        await KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time);
     }
 
     /// <summary>Stops a node's daemon gracefully and returns its exit code.</summary>
-    public async Task<int> StopAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(LeaveLimit);
+    public async Task<int> StopAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(StopTimeout);
 
     /// <summary>Asks the cluster to move the service to a node. Node 0 lets the cluster choose the best node.</summary>
     public async Task MoveServiceAsync(int node, CancellationToken cancellationToken)
     {
-        if (Nodes.Where(IsRunning).Select(running => _runners[running]?.Daemon).FirstOrDefault(daemon => daemon is not null) is not { } any) return;
+        if (Nodes.Where(IsRunning).Select(running => _runners[running]?.Daemon).FirstOrDefault(daemon => daemon is not null) is not { } client) return;
         try
         {
-            await any.Resources.MoveAsync(DemoService.ResourceName, (uint)node, cancellationToken);
+            await client.Resources.MoveAsync(DemoService.ResourceName, (uint)node, cancellationToken);
         }
         catch (MembershipException refused) when (!cancellationToken.IsCancellationRequested)
         {
-            await NoteAsync($"cannot move the service: {refused.Detail}");
+            await LogAsync($"cannot move the service: {refused.Detail}");
         }
     }
 
     /// <summary>Resets the request statistics of the demo service.</summary>
-    public ValueTask BeginCountAsync() => _events.Writer.WriteAsync(new DemoEvent.CountBegins());
+    public ValueTask ResetStatisticsAsync() => _events.Writer.WriteAsync(new DemoEvent.StatisticsReset());
 
     /// <summary>Kills the node's daemon if it is running, otherwise starts it.</summary>
     public async Task ToggleAsync(int node)
@@ -121,9 +121,9 @@ internal sealed class DemoSession : IAsyncDisposable
     /// <summary>Injects the faults on all running nodes and on nodes that start later.</summary>
     public async Task SetFaultsAsync(FaultPlan plan, CancellationToken cancellationToken)
     {
-        _world.Faults = plan;
+        _environment.Faults = plan;
         await _events.Writer.WriteAsync(new DemoEvent.Faults(plan), cancellationToken);
-        await Task.WhenAll(Nodes.Select(node => TellAsync(node, daemon => daemon.Faults.SetAsync(plan.Of(node, _world.Nodes), cancellationToken), cancellationToken)));
+        await Task.WhenAll(Nodes.Select(node => InjectFaultAsync(node, daemon => daemon.Faults.SetAsync(plan.GetRulesForNode(node, _environment.Nodes), cancellationToken), cancellationToken)));
     }
 
     /// <summary>Pauses a node's ring thread for the given duration. Does not wait for the response, which may arrive only after the node resumes.</summary>
@@ -132,29 +132,29 @@ internal sealed class DemoSession : IAsyncDisposable
         await _events.Writer.WriteAsync(new DemoEvent.Frozen(node, duration), cancellationToken);
         if (_freezes.Find(freeze => freeze.IsFaulted) is { } failed) await failed;
         _freezes.RemoveAll(freeze => freeze.IsCompletedSuccessfully || freeze.IsCanceled);
-        _freezes.Add(TellAsync(node, daemon => daemon.Faults.FreezeAsync(duration, cancellationToken), cancellationToken));
+        _freezes.Add(InjectFaultAsync(node, daemon => daemon.Faults.FreezeAsync(duration, cancellationToken), cancellationToken));
     }
 
     /// <summary>Stops all daemons gracefully and returns their exit codes by node id.</summary>
-    public async Task<IReadOnlyDictionary<int, int>> StopAllAsync() => await StopAllAsync(LeaveLimit);
+    public async Task<IReadOnlyDictionary<int, int>> StopAllAsync() => await StopAllAsync(StopTimeout);
 
     /// <summary>Shows a line of text to the user.</summary>
-    public ValueTask NoteAsync(string text) => _events.Writer.WriteAsync(new DemoEvent.Note(text));
+    public ValueTask LogAsync(string text) => _events.Writer.WriteAsync(new DemoEvent.Note(text));
 
     /// <summary>Reports the result of a script step.</summary>
     /// <param name="title">The title of the step.</param>
     /// <param name="failure">The reason why the step failed, or null if it passed.</param>
-    /// <param name="heard">The statistics for requests to the demo service during the step.</param>
-    public ValueTask EndStepAsync(string title, string? failure, AnswerCount heard) => _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, heard));
+    /// <param name="statistics">The statistics for requests to the demo service during the step.</param>
+    public ValueTask EndStepAsync(string title, string? failure, RequestStatistics statistics) => _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, statistics));
 
     /// <summary>Waits until the cluster state satisfies a condition. Returns false on timeout.</summary>
-    public async Task<bool> WaitAsync(Func<ClusterPicture, bool> condition, TimeSpan limit, CancellationToken cancellationToken)
+    public async Task<bool> WaitAsync(Func<DemoClusterState, bool> condition, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var waiter = new Waiter(condition);
-        await _events.Writer.WriteAsync(new DemoEvent.Waits(waiter), cancellationToken);
+        var waiter = new ConditionWaiter(condition);
+        await _events.Writer.WriteAsync(new DemoEvent.WaiterAdded(waiter), cancellationToken);
         try
         {
-            await waiter.Done.Task.WaitAsync(limit, _world.Time, cancellationToken);
+            await waiter.Done.Task.WaitAsync(timeout, _environment.Time, cancellationToken);
             return true;
         }
         catch (TimeoutException)
@@ -168,13 +168,13 @@ internal sealed class DemoSession : IAsyncDisposable
     }
 
     /// <summary>Reads a value from the cluster state on the event loop, between two events.</summary>
-    public async Task<T> ReadAsync<T>(Func<ClusterPicture, T> read, CancellationToken cancellationToken)
+    public async Task<T> ReadAsync<T>(Func<DemoClusterState, T> read, CancellationToken cancellationToken)
     {
         T result = default!; // The condition below assigns this before the wait completes.
         await WaitAsync(
-            picture =>
+            state =>
             {
-                result = read(picture);
+                result = read(state);
                 return true;
             },
             Timeout.InfiniteTimeSpan,
@@ -185,63 +185,63 @@ internal sealed class DemoSession : IAsyncDisposable
     /// <summary>Stops all daemons, with SIGKILL if they do not stop in time, and deletes the demo directory.</summary>
     public async ValueTask DisposeAsync()
     {
-        await StopAllAsync(CleanUpLimit);
+        await StopAllAsync(CleanupTimeout);
         foreach (var runner in _runners)
         {
             if (runner is not null) await runner.DisposeAsync();
         }
 
-        if (_world.Service is not null) await Task.WhenAll(Nodes.Select(node => KeptProcesses.EndAsync(Folder.Keeper(node), _world.Time)));
-        await NoteAsync(await ReadAsync(DemoText.Summary, CancellationToken.None));
+        if (_environment.Service is not null) await Task.WhenAll(Nodes.Select(node => KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time)));
+        await LogAsync(await ReadAsync(DemoText.FormatSummary, CancellationToken.None));
         await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // These calls were cancelled, or their daemon has exited.
-        await _ended.CancelAsync();
+        await _shutdown.CancelAsync();
         await _ticks;
-        await _asking;
+        await _serviceRequests;
         _events.Writer.Complete();
         await _loop;
-        _world.Starter.Dispose();
-        _world.Folder.Dispose();
-        _ended.Dispose();
-        _outputEnded.Dispose();
+        _environment.Launcher.Dispose();
+        _environment.Folder.Dispose();
+        _shutdown.Dispose();
+        _outputFailed.Dispose();
     }
 
-    private async Task<IReadOnlyDictionary<int, int>> StopAllAsync(TimeSpan limit)
+    private async Task<IReadOnlyDictionary<int, int>> StopAllAsync(TimeSpan timeout)
     {
         var running = Nodes.Where(IsRunning).ToList();
-        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(limit))); // Not null: every running node has a runner.
+        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(timeout))); // Not null: every running node has a runner.
         return running.Zip(codes).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
-    private async Task TellAsync(int node, Func<MembershipClient, Task> tell, CancellationToken cancellationToken)
+    private async Task InjectFaultAsync(int node, Func<MembershipClient, Task> inject, CancellationToken cancellationToken)
     {
         if (_runners[node]?.Daemon is not { } daemon) return; // The runner applies the current faults when it connects.
         try
         {
-            await tell(daemon);
+            await inject(daemon);
         }
         catch (MembershipException error) when (!cancellationToken.IsCancellationRequested)
         {
-            await NoteAsync($"n{node}: fault injection failed: {error.Detail}");
+            await LogAsync($"n{node}: fault injection failed: {error.Detail}");
         }
     }
 
-    private async Task OwnPictureAsync()
+    private async Task RunEventLoopAsync()
     {
         while (await _events.Reader.WaitToReadAsync())
         {
-            while (_events.Reader.TryRead(out var what))
+            while (_events.Reader.TryRead(out var demoEvent))
             {
-                if (what is DemoEvent.Waits waits) _waiters.Add(waits.Waiter);
-                else if (_picture.Apply(what) is { } line) Output(output => output.Line(_picture.Elapsed, line, what));
+                if (demoEvent is DemoEvent.WaiterAdded added) _waiters.Add(added.Waiter);
+                else if (_state.Apply(demoEvent) is { } line) WriteOutput(output => output.WriteEvent(_state.Elapsed, line, demoEvent));
             }
 
-            _waiters.RemoveAll(waiter => waiter.IsDone(_picture));
-            Output(output => output.Show(_picture));
+            _waiters.RemoveAll(waiter => waiter.TryComplete(_state));
+            WriteOutput(output => output.Refresh(_state));
         }
     }
 
     // After an output error the event loop continues without output, until the driver ends the demo and stops the daemons.
-    private void Output(Action<IDemoOutput> write)
+    private void WriteOutput(Action<IDemoOutput> write)
     {
         if (OutputError is not null) return;
         try
@@ -251,7 +251,7 @@ internal sealed class DemoSession : IAsyncDisposable
         catch (IOException error)
         {
             OutputError = error;
-            _outputEnded.Cancel();
+            _outputFailed.Cancel();
         }
     }
 
@@ -259,25 +259,25 @@ internal sealed class DemoSession : IAsyncDisposable
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            await Task.Delay(TickPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
+            await Task.Delay(TickInterval, _environment.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
             await _events.Writer.WriteAsync(new DemoEvent.Tick(), CancellationToken.None);
         }
     }
 }
 
 /// <summary>A pending wait for a condition on the demo's cluster state.</summary>
-internal sealed class Waiter(Func<ClusterPicture, bool> condition)
+internal sealed class ConditionWaiter(Func<DemoClusterState, bool> condition)
 {
     /// <summary>Completes when the condition holds. Cancelled when the caller stops waiting.</summary>
     public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Evaluates the condition. Returns true if this waiter is finished and can be removed.</summary>
-    public bool IsDone(ClusterPicture picture)
+    public bool TryComplete(DemoClusterState state)
     {
         if (Done.Task.IsCompleted) return true;
         try
         {
-            return condition(picture) && Done.TrySetResult();
+            return condition(state) && Done.TrySetResult();
         }
         catch (Exception error)
         {

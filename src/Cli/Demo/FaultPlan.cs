@@ -15,15 +15,15 @@ internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unh
     public bool IsNone => Minority.Count == 0 && OneWay is null && Loss == 0;
 
     /// <summary>Returns the fault rules for one node in a cluster of <paramref name="nodes"/> nodes.</summary>
-    public IReadOnlyList<Fault> Of(int node, int nodes)
+    public IReadOnlyList<Fault> GetRulesForNode(int node, int nodes)
     {
         var faults = new List<Fault>();
         for (var peer = 1; peer <= nodes; peer++)
         {
-            if (peer != node && Minority.Contains(peer) != Minority.Contains(node)) faults.Add(Cut(peer, Direction.Unspecified));
+            if (peer != node && Minority.Contains(peer) != Minority.Contains(node)) faults.Add(DropAll(peer, Direction.Unspecified));
         }
 
-        if (OneWay is { } cut && cut.Deaf == node) faults.Add(Cut(cut.Unheard, Direction.In));
+        if (OneWay is { } failedLink && failedLink.Deaf == node) faults.Add(DropAll(failedLink.Unheard, Direction.In));
         if (Loss > 0) faults.Add(new Fault { Direction = Direction.In, Loss = Loss });
         return faults;
     }
@@ -35,13 +35,13 @@ internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unh
         if (Minority.Count > 0)
         {
             var others = Enumerable.Range(1, nodes).Except(Minority);
-            parts.Add($"network partition {DemoText.Nodes(others)} | {DemoText.Nodes(Minority)}");
+            parts.Add($"network partition {DemoText.FormatNodes(others)} | {DemoText.FormatNodes(Minority)}");
         }
 
-        if (OneWay is { } cut) parts.Add($"n{cut.Deaf} cannot receive from n{cut.Unheard}");
+        if (OneWay is { } failedLink) parts.Add($"n{failedLink.Deaf} cannot receive from n{failedLink.Unheard}");
         if (Loss > 0) parts.Add($"{Loss:P0} packet loss on all nodes");
         return parts.Count == 0 ? "none" : string.Join(", ", parts);
     }
 
-    private static Fault Cut(int peer, Direction direction) => new() { Peer = (uint)peer, Direction = direction, Loss = 1 };
+    private static Fault DropAll(int peer, Direction direction) => new() { Peer = (uint)peer, Direction = direction, Loss = 1 };
 }

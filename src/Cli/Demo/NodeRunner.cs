@@ -7,42 +7,42 @@ namespace Membership.Cli.Demo;
 /// <summary>One run of a demo node's daemon: the process, and the loops that monitor it and send messages through it while it runs.</summary>
 internal sealed class NodeRunner : IAsyncDisposable
 {
-    private static readonly TimeSpan ConnectPace = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan StatusPace = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ConnectRetryInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan StatusPollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The timeout for calls to the daemon. A healthy daemon responds within milliseconds, and a frozen one does not respond at all.</summary>
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
 
     private readonly int _node;
-    private readonly DemoWorld _world;
+    private readonly DemoEnvironment _environment;
     private readonly Process _process;
     private readonly CancellationTokenSource _ended = new();
     private readonly Task _work;
     private volatile MembershipClient? _daemon;
-    private volatile bool _endExpected;
+    private volatile bool _isExitExpected;
 
-    private NodeRunner(int node, DemoWorld world, Process process)
+    private NodeRunner(int node, DemoEnvironment environment, Process process)
     {
         _node = node;
-        _world = world;
+        _environment = environment;
         _process = process;
         _work = RunAsync();
     }
 
     /// <summary>Starts the node's daemon and begins monitoring it.</summary>
-    public static async Task<NodeRunner> StartAsync(int node, DemoWorld world)
+    public static async Task<NodeRunner> StartAsync(int node, DemoEnvironment environment)
     {
-        var folder = world.Folder;
-        var process = await world.Starter.StartAsync(
-            world.Program,
-            ["--config", folder.Configuration, "--node", $"n{node}", "--state-dir", folder.State(node), "--socket", folder.Socket(node), "--log-format", "text", "--allow-fault-injection"],
-            folder.Log(node));
-        await world.Events.WriteAsync(new DemoEvent.Started(node, process.Id));
-        return new NodeRunner(node, world, process);
+        var folder = environment.Folder;
+        var process = await environment.Launcher.StartAsync(
+            environment.DaemonPath,
+            ["--config", folder.ConfigurationPath, "--node", $"n{node}", "--state-dir", folder.GetStateDirectory(node), "--socket", folder.GetSocketPath(node), "--log-format", "text", "--allow-fault-injection"],
+            folder.GetLogPath(node));
+        await environment.Events.WriteAsync(new DemoEvent.Started(node, process.Id));
+        return new NodeRunner(node, environment, process);
     }
 
     /// <summary>Waits for the daemon to exit and returns its exit code (128 plus the signal number if it was killed).</summary>
-    public async Task<int> ExitAsync(CancellationToken cancellationToken)
+    public async Task<int> WaitForExitAsync(CancellationToken cancellationToken)
     {
         await _process.WaitForExitAsync(cancellationToken);
         return _process.ExitCode;
@@ -57,24 +57,24 @@ internal sealed class NodeRunner : IAsyncDisposable
     /// <summary>Kills the daemon with SIGKILL.</summary>
     public void Kill()
     {
-        _endExpected = true;
+        _isExitExpected = true;
         _process.Kill();
     }
 
     /// <summary>Asks the daemon to leave the cluster, as <c>mbr node stop</c> does, or sends SIGTERM if it does not respond. Sends SIGKILL after the timeout. Returns the exit code.</summary>
-    public async Task<int> StopAsync(TimeSpan limit)
+    public async Task<int> StopAsync(TimeSpan timeout)
     {
-        _endExpected = true;
+        _isExitExpected = true;
         if (!await TryLeaveAsync()) ProcessSignal.Terminate(_process);
-        using var patience = new CancellationTokenSource(limit, _world.Time);
+        using var timeoutSource = new CancellationTokenSource(timeout, _environment.Time);
         try
         {
-            return await ExitAsync(patience.Token);
+            return await WaitForExitAsync(timeoutSource.Token);
         }
         catch (OperationCanceledException)
         {
             _process.Kill();
-            return await ExitAsync(CancellationToken.None);
+            return await WaitForExitAsync(CancellationToken.None);
         }
     }
 
@@ -105,10 +105,10 @@ internal sealed class NodeRunner : IAsyncDisposable
     private async Task RunAsync()
     {
         var watching = WatchAsync(_ended.Token);
-        var code = await ExitAsync(CancellationToken.None);
+        var code = await WaitForExitAsync(CancellationToken.None);
         await _ended.CancelAsync();
         await watching;
-        await _world.Events.WriteAsync(new DemoEvent.Exited(_node, code, _endExpected));
+        await _environment.Events.WriteAsync(new DemoEvent.Exited(_node, code, _isExitExpected));
     }
 
     // Connects as soon as the daemon listens, and reconnects whenever the connection breaks while the process is running.
@@ -122,32 +122,32 @@ internal sealed class NodeRunner : IAsyncDisposable
             }
             catch (MembershipException error) when (!cancellationToken.IsCancellationRequested)
             {
-                await _world.Events.WriteAsync(new DemoEvent.StreamEnded(_node, error.Detail), CancellationToken.None);
+                await _environment.Events.WriteAsync(new DemoEvent.StreamEnded(_node, error.Detail), CancellationToken.None);
             }
             catch (Exception ended) when (ended is MembershipException or OperationCanceledException)
             {
-                await _world.Events.WriteAsync(new DemoEvent.StreamEnded(_node, null), CancellationToken.None);
+                await _environment.Events.WriteAsync(new DemoEvent.StreamEnded(_node, null), CancellationToken.None);
             }
 
-            await Task.Delay(ConnectPace, _world.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
+            await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
         }
     }
 
     private async Task ServeConnectionAsync(CancellationToken cancellationToken)
     {
-        while (!File.Exists(_world.Folder.Socket(_node))) await Task.Delay(ConnectPace, _world.Time, cancellationToken);
-        var options = new MembershipClientOptions { Endpoint = _world.Folder.Socket(_node), Tls = null, CallTimeout = AnswerLimit, ReconnectFor = TimeSpan.Zero, TimeProvider = _world.Time };
+        while (!File.Exists(_environment.Folder.GetSocketPath(_node))) await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
+        var options = new MembershipClientOptions { Endpoint = _environment.Folder.GetSocketPath(_node), Tls = null, CallTimeout = CallTimeout, ReconnectFor = TimeSpan.Zero, TimeProvider = _environment.Time };
         await using var daemon = MembershipClient.Create(options);
-        while (!await AnswersAsync(daemon, cancellationToken)) await Task.Delay(ConnectPace, _world.Time, cancellationToken);
-        await daemon.Faults.SetAsync(_world.Faults.Of(_node, _world.Nodes), cancellationToken);
-        using var broken = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        while (!await TryReadStatusAsync(daemon, cancellationToken)) await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
+        await daemon.Faults.SetAsync(_environment.Faults.GetRulesForNode(_node, _environment.Nodes), cancellationToken);
+        using var connectionLost = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _daemon = daemon;
         try
         {
-            List<Task> loops = [SubscribeAsync(daemon, broken.Token), AskStatusAsync(daemon, broken.Token), PumpAsync(daemon, broken.Token)];
-            if (_world.Service is not null) loops.Add(WatchResourcesAsync(daemon, broken.Token));
+            List<Task> loops = [SubscribeAsync(daemon, connectionLost.Token), PollStatusAsync(daemon, connectionLost.Token), SendMessagesAsync(daemon, connectionLost.Token)];
+            if (_environment.Service is not null) loops.Add(WatchResourcesAsync(daemon, connectionLost.Token));
             var first = await Task.WhenAny(loops);
-            await broken.CancelAsync();
+            await connectionLost.CancelAsync();
             await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The loop that ended first reports the cause below.
             await first;
         }
@@ -157,12 +157,12 @@ internal sealed class NodeRunner : IAsyncDisposable
         }
     }
 
-    private async Task<bool> AnswersAsync(MembershipClient daemon, CancellationToken cancellationToken)
+    private async Task<bool> TryReadStatusAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
         {
-            var answer = await daemon.GetStatusAsync(cancellationToken);
-            await _world.Events.WriteAsync(new DemoEvent.Status(_node, answer), cancellationToken);
+            var status = await daemon.GetStatusAsync(cancellationToken);
+            await _environment.Events.WriteAsync(new DemoEvent.Status(_node, status), cancellationToken);
             return true;
         }
         catch (MembershipException) when (!cancellationToken.IsCancellationRequested)
@@ -173,52 +173,52 @@ internal sealed class NodeRunner : IAsyncDisposable
 
     private async Task SubscribeAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
-        await _world.Events.WriteAsync(new DemoEvent.StreamBegan(_node), cancellationToken);
-        await foreach (var piece in daemon.SubscribeAsync(new SubscribeOptions { HeadersOnly = true }, cancellationToken))
-            await _world.Events.WriteAsync(new DemoEvent.Stream(_node, piece), cancellationToken);
+        await _environment.Events.WriteAsync(new DemoEvent.StreamOpened(_node), cancellationToken);
+        await foreach (var events in daemon.SubscribeAsync(new SubscribeOptions { HeadersOnly = true }, cancellationToken))
+            await _environment.Events.WriteAsync(new DemoEvent.Stream(_node, events), cancellationToken);
     }
 
     private async Task WatchResourcesAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         await foreach (var table in daemon.Resources.WatchAsync(cancellationToken))
-            await _world.Events.WriteAsync(new DemoEvent.Resources(_node, table), cancellationToken);
+            await _environment.Events.WriteAsync(new DemoEvent.Resources(_node, table), cancellationToken);
     }
 
-    private async Task AskStatusAsync(MembershipClient daemon, CancellationToken cancellationToken)
+    private async Task PollStatusAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         while (true)
         {
-            GetStatusResponse? answer = null;
+            GetStatusResponse? status = null;
             try
             {
-                answer = await daemon.GetStatusAsync(cancellationToken);
+                status = await daemon.GetStatusAsync(cancellationToken);
             }
             catch (MembershipException error) when (error.Reason is MembershipReason.TimedOut)
             {
                 // The daemon is frozen or overloaded. The null status is displayed as "no response".
             }
 
-            await _world.Events.WriteAsync(new DemoEvent.Status(_node, answer), cancellationToken);
-            await Task.Delay(StatusPace, _world.Time, cancellationToken);
+            await _environment.Events.WriteAsync(new DemoEvent.Status(_node, status), cancellationToken);
+            await Task.Delay(StatusPollInterval, _environment.Time, cancellationToken);
         }
     }
 
-    private async Task PumpAsync(MembershipClient daemon, CancellationToken cancellationToken)
+    private async Task SendMessagesAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         await using var stream = await daemon.OpenMulticastAsync(new MulticastOptions { FlushTimeout = TimeSpan.Zero }, cancellationToken);
-        var receiving = ReceiptsAsync(stream, cancellationToken);
-        var pump = new MessagePump(_world.Time, new Random(_world.Seed + _node));
+        var receiving = ReadReceiptsAsync(stream, cancellationToken);
+        var generator = new MessageGenerator(_environment.Time, new Random(_environment.Seed + _node));
         while (!receiving.IsCompleted)
         {
-            foreach (var payload in await pump.NextAsync(_world.PumpRate / _world.Nodes, cancellationToken)) await stream.SendAsync(payload, cancellationToken);
+            foreach (var payload in await generator.NextBatchAsync(_environment.MessageRate / _environment.Nodes, cancellationToken)) await stream.SendAsync(payload, cancellationToken);
         }
 
         await receiving;
     }
 
-    private async Task ReceiptsAsync(MulticastStream stream, CancellationToken cancellationToken)
+    private async Task ReadReceiptsAsync(MulticastStream stream, CancellationToken cancellationToken)
     {
         await foreach (var receipt in stream.ReadReceiptsAsync(cancellationToken))
-            await _world.Events.WriteAsync(new DemoEvent.Receipts(_node, receipt.IsDelivered ? 1 : 0, receipt.IsDelivered ? 0 : 1), cancellationToken);
+            await _environment.Events.WriteAsync(new DemoEvent.Receipts(_node, receipt.IsDelivered ? 1 : 0, receipt.IsDelivered ? 0 : 1), cancellationToken);
     }
 }

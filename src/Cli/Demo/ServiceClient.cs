@@ -9,55 +9,55 @@ namespace Membership.Cli.Demo;
 /// <summary>Sends requests to the demo service at a fixed rate, as many independent users would. Each request uses a new connection and does not wait for the previous one.</summary>
 internal sealed class ServiceClient(IPEndPoint address, ChannelWriter<DemoEvent> events, TimeProvider time)
 {
-    private const int OpenMax = 400;
-    private const int AnswerBytesMax = 1024;
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private const int PendingRequestsMax = 400;
+    private const int ResponseBytesMax = 1024;
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly byte[] Request = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: demo\r\n\r\n");
 
     /// <summary>Sends requests until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var open = new List<Task>();
-        using var timer = new PeriodicTimer(Pace, time);
+        var pending = new List<Task>();
+        using var timer = new PeriodicTimer(RequestInterval, time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                open.RemoveAll(question => question.IsCompletedSuccessfully);
-                if (open.Find(question => question.IsFaulted) is { } failed) await failed;
-                if (open.Count < OpenMax) open.Add(AskAsync(cancellationToken).MayBeAbandoned());
+                pending.RemoveAll(request => request.IsCompletedSuccessfully);
+                if (pending.Find(request => request.IsFaulted) is { } failed) await failed;
+                if (pending.Count < PendingRequestsMax) pending.Add(SendAndReportAsync(cancellationToken).MayBeAbandoned());
             }
         }
         catch (OperationCanceledException)
         {
-            await Task.WhenAll(open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The pending requests are cancelled as well.
+            await Task.WhenAll(pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The pending requests are cancelled as well.
         }
     }
 
-    private async Task AskAsync(CancellationToken cancellationToken)
+    private async Task SendAndReportAsync(CancellationToken cancellationToken)
     {
-        var asked = time.GetTimestamp();
-        var by = await AnswerAsync(cancellationToken);
+        var sentAt = time.GetTimestamp();
+        var responder = await SendRequestAsync(cancellationToken);
         cancellationToken.ThrowIfCancellationRequested(); // A cancelled request has an unknown outcome and must not count as failed.
-        await events.WriteAsync(new DemoEvent.Answered(new Answer(asked, time.GetTimestamp(), by)), cancellationToken);
+        await events.WriteAsync(new DemoEvent.RequestCompleted(new RequestResult(sentAt, time.GetTimestamp(), responder)), cancellationToken);
     }
 
-    private async Task<ServiceStart?> AnswerAsync(CancellationToken cancellationToken)
+    private async Task<ServiceInstance?> SendRequestAsync(CancellationToken cancellationToken)
     {
-        using var limit = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(RequestTimeout, time);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         using var connection = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await connection.ConnectAsync(address, either.Token);
-            await connection.SendAsync(Request, either.Token);
-            var answer = new byte[AnswerBytesMax];
+            await connection.ConnectAsync(address, linkedSource.Token);
+            await connection.SendAsync(Request, linkedSource.Token);
+            var response = new byte[ResponseBytesMax];
             var length = 0;
-            while (length < answer.Length && await connection.ReceiveAsync(answer.AsMemory(length), either.Token) is > 0 and var read) length += read;
-            return ServiceStart.TryParse(Encoding.ASCII.GetString(answer, 0, length).TrimEnd().Split('\n')[^1]);
+            while (length < response.Length && await connection.ReceiveAsync(response.AsMemory(length), linkedSource.Token) is > 0 and var read) length += read;
+            return ServiceInstance.TryParse(Encoding.ASCII.GetString(response, 0, length).TrimEnd().Split('\n')[^1]);
         }
-        catch (Exception nobody) when (nobody is SocketException or OperationCanceledException)
+        catch (Exception error) when (error is SocketException or OperationCanceledException)
         {
             return null;
         }

@@ -6,23 +6,23 @@ namespace Membership.Cli.Demo;
 internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan pause)
 {
     private const int MessagesPerStep = 500;
-    private const double LossShare = 0.2;
+    private const double PacketLossRatio = 0.2;
 
     /// <summary>The timeout for each wait in a step. It is generous because the tour checks correctness, not speed, and must also pass on busy hosts.</summary>
-    private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan SettledFor = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan FreezeDuration = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StabilityPeriod = TimeSpan.FromSeconds(3);
 
     /// <summary>Runs all steps in order on five nodes. Returns false at the first step that fails.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
-        (string Title, string Promise, Func<CancellationToken, Task<string?>> Act)[] steps =
+        (string Title, string Expectation, Func<CancellationToken, Task<string?>> Act)[] steps =
         [
-            ("form a cluster", "Five daemons start at once. They must agree on one view (membership list) of all five nodes, with quorum.", FormAsync),
+            ("form a cluster", "Five daemons start at once. They must agree on one view (membership list) of all five nodes, with quorum.", FormClusterAsync),
             ("order messages", "All five nodes send random messages. Every node must deliver all messages in the same order.", OrderAsync),
             ("kill n5", "n5 is killed with SIGKILL, without warning. The other four nodes must continue in a new view.", KillAsync),
             ("restart n5", "n5 must rejoin the cluster and deliver the same messages as the other nodes.", RestartAsync),
-            ("partition n1 n2 n3 | n4 n5", "No packets pass between the partitions. Each must form its own view, and only the majority may have quorum.", SplitAsync),
+            ("partition n1 n2 n3 | n4 n5", "No packets pass between the partitions. Each must form its own view, and only the majority may have quorum.", PartitionAsync),
             ("heal the partition", "The partitions must merge into one view automatically.", HealAsync),
             ("fail a link in one direction", "n1 cannot receive from n2, but n2 still receives from n1. The cluster must exclude one of them and stay stable, without flapping.", OneWayAsync),
             ("repair the link", "All five nodes must be in one view again.", HealAsync),
@@ -32,204 +32,204 @@ internal sealed class Tour(DemoSession session, TimeProvider time, TimeSpan paus
         ];
         for (var number = 1; number <= steps.Length; number++)
         {
-            var (title, promise, act) = steps[number - 1];
-            await session.NoteAsync($"== {number}/{steps.Length} {title}: {promise}");
+            var (title, expectation, act) = steps[number - 1];
+            await session.LogAsync($"== {number}/{steps.Length} {title}: {expectation}");
             if (pause > TimeSpan.Zero) await Task.Delay(pause, time, cancellationToken);
             var started = time.GetTimestamp();
-            var failure = await CheckAsync(act, cancellationToken);
-            await session.NoteAsync(failure is null ? $"PASS {title} ({time.GetElapsedTime(started).TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms)" : $"FAIL {title}: {failure}");
+            var failure = await RunStepAsync(act, cancellationToken);
+            await session.LogAsync(failure is null ? $"PASS {title} ({time.GetElapsedTime(started).TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms)" : $"FAIL {title}: {failure}");
             if (failure is null) continue;
-            await DescribeAsync(cancellationToken);
+            await LogNodeStatesAsync(cancellationToken);
             return false;
         }
 
         return true;
     }
 
-    private static async Task<string?> CheckAsync(Func<CancellationToken, Task<string?>> act, CancellationToken cancellationToken)
+    private static async Task<string?> RunStepAsync(Func<CancellationToken, Task<string?>> act, CancellationToken cancellationToken)
     {
         try
         {
             return await act(cancellationToken);
         }
-        catch (OrderDiffersException different)
+        catch (OrderMismatchException mismatch)
         {
-            return $"message order differs between nodes: {different.Message}";
+            return $"message order differs between nodes: {mismatch.Message}";
         }
     }
 
-    private async Task<string?> FormAsync(CancellationToken cancellationToken)
+    private async Task<string?> FormClusterAsync(CancellationToken cancellationToken)
     {
-        var began = Stamp();
+        var startedAt = GetTimestamp();
         await session.StartAsync(session.Nodes);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("the five nodes did not form one view with quorum");
-        await MeasureAsync("time until all five nodes shared one view", began, session.Nodes, cancellationToken);
+        if (!await WaitForQuorateViewAsync(session.Nodes, cancellationToken)) return FormatTimeout("the five nodes did not form one view with quorum");
+        await LogViewChangeTimeAsync("time until all five nodes shared one view", startedAt, session.Nodes, cancellationToken);
         return null;
     }
 
     private async Task<string?> OrderAsync(CancellationToken cancellationToken)
     {
-        session.Pump(DemoSession.DefaultPumpRate);
-        return await MoreMessagesAsync(session.Nodes, cancellationToken);
+        session.SetMessageRate(DemoSession.DefaultMessageRate);
+        return await VerifyDeliveriesAsync(session.Nodes, cancellationToken);
     }
 
     private async Task<string?> KillAsync(CancellationToken cancellationToken)
     {
         int[] others = [1, 2, 3, 4];
-        var began = Stamp();
+        var startedAt = GetTimestamp();
         await session.KillAsync(5);
-        if (!await TogetherAsync(others, cancellationToken)) return Late("n1 to n4 did not form a view with quorum");
-        await MeasureAsync("time from the kill until all four nodes had the new view", began, others, cancellationToken);
-        return await MoreMessagesAsync(others, cancellationToken);
+        if (!await WaitForQuorateViewAsync(others, cancellationToken)) return FormatTimeout("n1 to n4 did not form a view with quorum");
+        await LogViewChangeTimeAsync("time from the kill until all four nodes had the new view", startedAt, others, cancellationToken);
+        return await VerifyDeliveriesAsync(others, cancellationToken);
     }
 
     private async Task<string?> RestartAsync(CancellationToken cancellationToken)
     {
-        var began = Stamp();
+        var startedAt = GetTimestamp();
         await session.StartAsync([5]);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n5 did not rejoin the cluster");
-        await MeasureAsync("time from process start until n5 rejoined", began, session.Nodes, cancellationToken);
-        return await MoreMessagesAsync(session.Nodes, cancellationToken);
+        if (!await WaitForQuorateViewAsync(session.Nodes, cancellationToken)) return FormatTimeout("n5 did not rejoin the cluster");
+        await LogViewChangeTimeAsync("time from process start until n5 rejoined", startedAt, session.Nodes, cancellationToken);
+        return await VerifyDeliveriesAsync(session.Nodes, cancellationToken);
     }
 
-    private async Task<string?> SplitAsync(CancellationToken cancellationToken)
+    private async Task<string?> PartitionAsync(CancellationToken cancellationToken)
     {
         int[] majority = [1, 2, 3];
         int[] minority = [4, 5];
-        var began = Stamp();
+        var startedAt = GetTimestamp();
         await session.SetFaultsAsync(FaultPlan.None with { Minority = minority }, cancellationToken);
-        if (!await TogetherAsync(majority, cancellationToken)) return Late("n1 n2 n3 did not form their own view with quorum");
-        await MeasureAsync("time from the partition until the majority had a new view", began, majority, cancellationToken);
-        var alone = await session.WaitAsync(
-            picture => picture.IsOneView(minority) && minority.All(node => picture[node].Status is { Quorate: false }), StepLimit, cancellationToken);
-        if (!alone) return Late("n4 n5 did not form their own view without quorum");
-        return await MoreMessagesAsync(majority, cancellationToken) ?? await MoreMessagesAsync(minority, cancellationToken);
+        if (!await WaitForQuorateViewAsync(majority, cancellationToken)) return FormatTimeout("n1 n2 n3 did not form their own view with quorum");
+        await LogViewChangeTimeAsync("time from the partition until the majority had a new view", startedAt, majority, cancellationToken);
+        var isMinorityInquorate = await session.WaitAsync(
+            state => state.ShareExactView(minority) && minority.All(node => state[node].Status is { Quorate: false }), StepTimeout, cancellationToken);
+        if (!isMinorityInquorate) return FormatTimeout("n4 n5 did not form their own view without quorum");
+        return await VerifyDeliveriesAsync(majority, cancellationToken) ?? await VerifyDeliveriesAsync(minority, cancellationToken);
     }
 
     private async Task<string?> HealAsync(CancellationToken cancellationToken)
     {
-        var began = Stamp();
+        var startedAt = GetTimestamp();
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("the five nodes did not form one view with quorum");
-        await MeasureAsync("time from the repair until all nodes shared one view", began, session.Nodes, cancellationToken);
-        return await MoreMessagesAsync(session.Nodes, cancellationToken);
+        if (!await WaitForQuorateViewAsync(session.Nodes, cancellationToken)) return FormatTimeout("the five nodes did not form one view with quorum");
+        await LogViewChangeTimeAsync("time from the repair until all nodes shared one view", startedAt, session.Nodes, cancellationToken);
+        return await VerifyDeliveriesAsync(session.Nodes, cancellationToken);
     }
 
     private async Task<string?> OneWayAsync(CancellationToken cancellationToken)
     {
         await session.SetFaultsAsync(FaultPlan.None with { OneWay = (1, 2) }, cancellationToken);
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         string? settled = null;
-        var since = began;
+        var since = startedAt;
         var stable = await session.WaitAsync(
-            picture =>
+            state =>
             {
-                var view = SettledView(picture);
+                var view = FindFourNodeView(state);
                 if (view is null || view != settled) (settled, since) = (view, time.GetTimestamp());
-                return settled is not null && time.GetElapsedTime(since) >= SettledFor;
+                return settled is not null && time.GetElapsedTime(since) >= StabilityPeriod;
             },
-            StepLimit,
+            StepTimeout,
             cancellationToken);
-        if (!stable) return Late($"no four-node view became stable (unchanged for {SettledFor.TotalSeconds} s)");
-        var members = await session.ReadAsync(picture => Largest(picture), cancellationToken);
-        await session.NoteAsync($"     stable view of {DemoText.Nodes(members)} reached after {Milliseconds(time.GetElapsedTime(began, since))} ms");
-        return await MoreMessagesAsync(members, cancellationToken);
+        if (!stable) return FormatTimeout($"no four-node view became stable (unchanged for {StabilityPeriod.TotalSeconds} s)");
+        var members = await session.ReadAsync(state => GetLargestPartition(state), cancellationToken);
+        await session.LogAsync($"     stable view of {DemoText.FormatNodes(members)} reached after {FormatMilliseconds(time.GetElapsedTime(startedAt, since))} ms");
+        return await VerifyDeliveriesAsync(members, cancellationToken);
     }
 
     private async Task<string?> FreezeAsync(CancellationToken cancellationToken)
     {
         int[] others = [1, 2, 4, 5];
-        var began = Stamp();
-        await session.FreezeAsync(3, Freeze, cancellationToken);
-        if (!await TogetherAsync(others, cancellationToken)) return Late("the other nodes did not form a view without n3");
-        await MeasureAsync("time from the freeze until the view excluded n3", began, others, cancellationToken);
-        if (!await TogetherAsync(session.Nodes, cancellationToken)) return Late("n3 did not rejoin the cluster");
-        await MeasureAsync("time from the freeze until n3 rejoined", began, session.Nodes, cancellationToken);
-        return await MoreMessagesAsync(session.Nodes, cancellationToken);
+        var startedAt = GetTimestamp();
+        await session.FreezeAsync(3, FreezeDuration, cancellationToken);
+        if (!await WaitForQuorateViewAsync(others, cancellationToken)) return FormatTimeout("the other nodes did not form a view without n3");
+        await LogViewChangeTimeAsync("time from the freeze until the view excluded n3", startedAt, others, cancellationToken);
+        if (!await WaitForQuorateViewAsync(session.Nodes, cancellationToken)) return FormatTimeout("n3 did not rejoin the cluster");
+        await LogViewChangeTimeAsync("time from the freeze until n3 rejoined", startedAt, session.Nodes, cancellationToken);
+        return await VerifyDeliveriesAsync(session.Nodes, cancellationToken);
     }
 
     private async Task<string?> LossAsync(CancellationToken cancellationToken)
     {
-        await session.SetFaultsAsync(FaultPlan.None with { Loss = LossShare }, cancellationToken);
-        var failure = await MoreMessagesAsync(session.Nodes, cancellationToken);
+        await session.SetFaultsAsync(FaultPlan.None with { Loss = PacketLossRatio }, cancellationToken);
+        var failure = await VerifyDeliveriesAsync(session.Nodes, cancellationToken);
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
         if (failure is not null) return failure;
-        return await TogetherAsync(session.Nodes, cancellationToken) ? null : Late("after the packet loss, the five nodes did not form one view");
+        return await WaitForQuorateViewAsync(session.Nodes, cancellationToken) ? null : FormatTimeout("after the packet loss, the five nodes did not form one view");
     }
 
     private async Task<string?> StopAsync(CancellationToken cancellationToken)
     {
-        session.Pump(0);
-        var (order, surprises) = await session.ReadAsync(
-            picture => (picture.Order.Components() is [var component, ..] ? DemoText.Order(component, picture.Order) : "message order: no messages delivered", picture.Surprises.ToList()),
+        session.SetMessageRate(0);
+        var (order, unexpectedExits) = await session.ReadAsync(
+            state => (state.OrderVerifier.GetPartitions() is [var partition, ..] ? DemoText.FormatOrder(partition, state.OrderVerifier) : "message order: no messages delivered", state.UnexpectedExits.ToList()),
             cancellationToken);
-        await session.NoteAsync($"     {order}");
+        await session.LogAsync($"     {order}");
         var codes = await session.StopAllAsync();
-        var confirmed = await session.ReadAsync(picture => picture.Order.Confirmed, cancellationToken);
-        await session.NoteAsync($"     {DemoText.Count(confirmed)} messages compared between nodes in total");
-        var differences = await session.ReadAsync(picture => picture.Order.Differences.ToList(), cancellationToken);
+        var confirmed = await session.ReadAsync(state => state.OrderVerifier.Confirmed, cancellationToken);
+        await session.LogAsync($"     {DemoText.FormatCount(confirmed)} messages compared between nodes in total");
+        var differences = await session.ReadAsync(state => state.OrderVerifier.Differences.ToList(), cancellationToken);
         if (differences.Count > 0) return $"message order differs between nodes: {differences[0]}";
-        if (surprises.Count > 0) return surprises[0];
+        if (unexpectedExits.Count > 0) return unexpectedExits[0];
         var bad = codes.Where(code => code.Value != 0).Select(code => $"n{code.Key} exited with exit code {code.Value}").ToList();
         return bad.Count == 0 && codes.Count == session.Nodes.Count ? null : string.Join(", ", bad.DefaultIfEmpty("not all nodes were running"));
     }
 
-    private Task<bool> TogetherAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken) => session.WaitAsync(
-        picture => picture.IsOneView(nodes) && nodes.All(node => picture[node].Status is { Quorate: true }), StepLimit, cancellationToken);
+    private Task<bool> WaitForQuorateViewAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken) => session.WaitAsync(
+        state => state.ShareExactView(nodes) && nodes.All(node => state[node].Status is { Quorate: true }), StepTimeout, cancellationToken);
 
     // Waits until these nodes share a view and each has delivered more messages in the same order. Returns the failure text on timeout, otherwise null.
-    private async Task<string?> MoreMessagesAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
+    private async Task<string?> VerifyDeliveriesAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
     {
-        var before = await session.ReadAsync(picture => nodes.ToDictionary(node => node, node => picture[node].Delivered), cancellationToken);
+        var before = await session.ReadAsync(state => nodes.ToDictionary(node => node, node => state[node].Delivered), cancellationToken);
         string order = "";
         var more = await session.WaitAsync(
-            picture =>
+            state =>
             {
-                if (picture.Order.DifferenceCount > 0) throw new OrderDiffersException(picture.Order.Differences[0]);
-                var component = picture.Order.Components().FirstOrDefault(candidate => candidate.Nodes.SequenceEqual(nodes) && candidate.Placed == nodes.Count);
-                if (component is null || component.Common == 0) return false;
-                order = DemoText.Order(component, picture.Order);
-                return nodes.All(node => picture[node].Delivered - before[node] >= MessagesPerStep);
+                if (state.OrderVerifier.DifferenceCount > 0) throw new OrderMismatchException(state.OrderVerifier.Differences[0]);
+                var partition = state.OrderVerifier.GetPartitions().FirstOrDefault(candidate => candidate.Nodes.SequenceEqual(nodes) && candidate.LocatedNodes == nodes.Count);
+                if (partition is null || partition.CommonMessages == 0) return false;
+                order = DemoText.FormatOrder(partition, state.OrderVerifier);
+                return nodes.All(node => state[node].Delivered - before[node] >= MessagesPerStep);
             },
-            StepLimit,
+            StepTimeout,
             cancellationToken);
-        if (!more) return Late($"{DemoText.Nodes(nodes)} delivered fewer than {MessagesPerStep} new messages");
-        await session.NoteAsync($"     {order}");
+        if (!more) return FormatTimeout($"{DemoText.FormatNodes(nodes)} delivered fewer than {MessagesPerStep} new messages");
+        await session.LogAsync($"     {order}");
         return null;
     }
 
-    private async Task MeasureAsync(string what, long began, IReadOnlyList<int> nodes, CancellationToken cancellationToken)
+    private async Task LogViewChangeTimeAsync(string description, long startedAt, IReadOnlyList<int> nodes, CancellationToken cancellationToken)
     {
         // Daemons on this host timestamp views with the same clock as Stopwatch, so the timestamps can be subtracted.
-        var last = await session.ReadAsync(picture => nodes.Max(node => picture[node].View?.TNs ?? 0), cancellationToken);
-        await session.NoteAsync($"     {what}: {Milliseconds(TimeSpan.FromMicroseconds((last - began) / 1000.0))} ms");
+        var last = await session.ReadAsync(state => nodes.Max(node => state[node].View?.TNs ?? 0), cancellationToken);
+        await session.LogAsync($"     {description}: {FormatMilliseconds(TimeSpan.FromMicroseconds((last - startedAt) / 1000.0))} ms");
     }
 
-    private async Task DescribeAsync(CancellationToken cancellationToken)
+    private async Task LogNodeStatesAsync(CancellationToken cancellationToken)
     {
         var lines = await session.ReadAsync(
-            picture => picture.Nodes.Select(node =>
-                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {node.View?.Id ?? "none"} {DemoText.Nodes(node.Members)}, " +
+            state => state.Nodes.Select(node =>
+                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {node.View?.Id ?? "none"} {DemoText.FormatNodes(node.Members)}, " +
                 $"ring {node.Status?.RingState ?? "no response"}, quorum: {node.Status?.QuorumReason ?? "no response"}").ToList(),
             cancellationToken);
-        foreach (var line in lines) await session.NoteAsync(line);
+        foreach (var line in lines) await session.LogAsync(line);
     }
 
-    private static string? SettledView(ClusterPicture picture)
+    private static string? FindFourNodeView(DemoClusterState state)
     {
-        var members = Largest(picture);
-        return members.Count == 4 && !(members.Contains(1) && members.Contains(2)) && picture.IsOneView(members) ? picture[members[0]].View?.Id : null;
+        var members = GetLargestPartition(state);
+        return members.Count == 4 && !(members.Contains(1) && members.Contains(2)) && state.ShareExactView(members) ? state[members[0]].View?.Id : null;
     }
 
-    private static IReadOnlyList<int> Largest(ClusterPicture picture) =>
-        picture.Order.Components() is [var component, ..] ? component.Nodes : [];
+    private static IReadOnlyList<int> GetLargestPartition(DemoClusterState state) =>
+        state.OrderVerifier.GetPartitions() is [var partition, ..] ? partition.Nodes : [];
 
-    private long Stamp() => time.GetTimestamp();
+    private long GetTimestamp() => time.GetTimestamp();
 
-    private static string Late(string what) => $"{what} within {StepLimit.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s";
+    private static string FormatTimeout(string description) => $"{description} within {StepTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s";
 
-    private static string Milliseconds(TimeSpan span) => span.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture);
+    private static string FormatMilliseconds(TimeSpan span) => span.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture);
 }
 
 /// <summary>Thrown when nodes delivered different messages at the same position in the order. Aborts the step, because waiting longer is pointless.</summary>
-internal sealed class OrderDiffersException(string message) : Exception(message);
+internal sealed class OrderMismatchException(string message) : Exception(message);

@@ -15,7 +15,7 @@ internal static class GroupCommands
     public const int NameBytesMax = 255;
 
     /// <summary>Builds <c>group list</c>.</summary>
-    public static Command List(CliHost host)
+    public static Command CreateListCommand(CliHost host)
     {
         var members = new Option<bool>("--members") { Description = "Also list the members of each group." };
         return new Command("list", "List all process groups in the cluster with their member counts.") { members }.WithDaemon(host, async (context, parse, cancellationToken) =>
@@ -23,13 +23,13 @@ internal static class GroupCommands
             var withMembers = parse.GetValue(members);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var groups = await context.WithinTimeoutAsync("reading the groups", daemon.ListGroupsAsync, cancellationToken);
-            var names = withMembers && !context.Json ? await NamesAsync(context, daemon, cancellationToken) : [];
-            context.Answer(json => Write(json, groups, withMembers), () =>
+            var names = withMembers && !context.Json ? await ReadNodeNamesAsync(context, daemon, cancellationToken) : [];
+            context.WriteResult(json => Write(json, groups, withMembers), () =>
             {
                 var table = withMembers ? new Table("GROUP", "COUNT", "MEMBERS") : new Table("GROUP", "COUNT");
                 foreach (var group in groups)
-                    table.Row([new Span(group.Name), new Span(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
-                        .. withMembers ? [new Span(string.Join(' ', group.Members.Select(member => GroupEventLines.Name(member, names))))] : Array.Empty<Span>()]);
+                    table.AddRow([new Span(group.Name), new Span(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
+                        .. withMembers ? [new Span(string.Join(' ', group.Members.Select(member => GroupEventWriter.FormatMember(member, names))))] : Array.Empty<Span>()]);
                 return table.ToScreen(host.Terminal);
             });
             return ExitCode.Ok;
@@ -37,29 +37,29 @@ internal static class GroupCommands
     }
 
     /// <summary>Builds <c>group members</c>.</summary>
-    public static Command Members(CliHost host)
+    public static Command CreateMembersCommand(CliHost host)
     {
-        var group = NameArgument();
+        var group = CreateNameArgument();
         return new Command("members", "List the members of a group. Exits 4 if the group has no members.") { group }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var name = NameOf(parse, group);
+            var name = ParseGroupName(parse, group);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var answer = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
+            var response = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
                 "Reading the group", call => daemon.GroupCalls.GetGroupAsync(new GetGroupRequest { Group = name }, call), token), cancellationToken);
-            var members = answer.Group?.Members ?? [];
-            var names = context.Json ? [] : await NamesAsync(context, daemon, cancellationToken);
-            context.Answer(
+            var members = response.Group?.Members ?? [];
+            var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
+            context.WriteResult(
                 json =>
                 {
                     json.WriteString("group", name);
-                    json.WriteNumber("view", answer.View?.Number ?? 0);
+                    json.WriteNumber("view", response.View?.Number ?? 0);
                     WriteMembers(json, members);
                 },
                 () =>
                 {
                     var table = new Table("NODE", "PID", "SESSION");
                     foreach (var member in members)
-                        table.Row(
+                        table.AddRow(
                             new Span(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
                             new Span(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
                             new Span(member.Session.ToString(CultureInfo.InvariantCulture)));
@@ -70,42 +70,42 @@ internal static class GroupCommands
     }
 
     /// <summary>Builds <c>group watch</c>.</summary>
-    public static Command Watch(CliHost host)
+    public static Command CreateWatchCommand(CliHost host)
     {
-        var group = NameArgument();
+        var group = CreateNameArgument();
         var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
         var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
         var boot = new Option<string>("--boot") { Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). The command fails if the daemon has restarted since then.", HelpName = "BOOT" };
-        var payload = RingCommands.Payload();
+        var payload = RingCommands.CreatePayloadOption();
         var command = new Command("watch", "Print a group's membership changes and messages in order until interrupted, without joining the group.") { group, count, after, boot, payload };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var name = NameOf(parse, group);
-            var limit = Values.Within(parse, count, 0, long.MaxValue);
+            var name = ParseGroupName(parse, group);
+            var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var names = context.Json ? [] : await NamesAsync(context, daemon, cancellationToken);
+            var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
             var request = new WatchGroupRequest { Group = name, AfterPosition = parse.GetValue(after), Boot = parse.GetValue(boot) ?? "", Payloads = parse.GetValue(payload) };
             return await new GroupTail(context, daemon, limit).RunAsync(request, names, cancellationToken);
         });
     }
 
     /// <summary>Builds <c>group send</c>.</summary>
-    public static Command Send(CliHost host)
+    public static Command CreateSendCommand(CliHost host)
     {
-        var group = NameArgument();
+        var group = CreateNameArgument();
         var command = new Command("send", "Join a group, send messages to it and wait for a delivery receipt for each. The payload is read from standard input or generated.") { group };
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var name = NameOf(parse, group);
+            var name = ParseGroupName(parse, group);
             var plan = await options.ReadAsync(host, parse, cancellationToken);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             await using var joined = await JoinAsync(context, daemon, name, new GroupOptions { WithoutOwnMessages = true, WithoutUpdates = true }, cancellationToken);
-            return await new RingSend(context, plan).RunAsync(
+            return await new MessageSender(context, plan).RunAsync(
                 async (payload, token) =>
                 {
                     var receipt = await joined.PostAsync(payload, plan.Level, token);
-                    return () => ReceiptAsync(receipt);
+                    return () => ConvertReceiptAsync(receipt);
                 }, cancellationToken);
         });
     }
@@ -118,15 +118,15 @@ internal static class GroupCommands
             {
                 return await daemon.JoinAsync(group, options, token);
             }
-            catch (MembershipException refused) when (refused is { Word: { } word, InnerException: null })
+            catch (MembershipException refused) when (refused is { Word: { } errorCode, InnerException: null })
             {
                 var detail = refused.Detail.TrimEnd('.');
-                throw new CliException(ErrorCatalogue.GroupRefused, refused, ("group", group), ("detail", word.Length > 0 ? $"{detail} ({word})" : detail));
+                throw new CliException(ErrorCatalogue.GroupRefused, refused, ("group", group), ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));
             }
         }, cancellationToken);
 
     // Converts a group receipt to a ring receipt. A message that the daemon rejected gets an output line like any other message.
-    private static async Task<MulticastReceipt> ReceiptAsync(Task<GroupReceipt> pending)
+    private static async Task<MulticastReceipt> ConvertReceiptAsync(Task<GroupReceipt> pending)
     {
         try
         {
@@ -139,9 +139,9 @@ internal static class GroupCommands
         }
     }
 
-    private static Argument<string> NameArgument() => new("GROUP") { Description = $"The group name: 1 to {NameBytesMax} bytes, without control characters." };
+    private static Argument<string> CreateNameArgument() => new("GROUP") { Description = $"The group name: 1 to {NameBytesMax} bytes, without control characters." };
 
-    private static string NameOf(ParseResult parse, Argument<string> argument)
+    private static string ParseGroupName(ParseResult parse, Argument<string> argument)
     {
         var name = parse.GetRequiredValue(argument);
         var length = Encoding.UTF8.GetByteCount(name);
@@ -150,7 +150,7 @@ internal static class GroupCommands
             : name;
     }
 
-    internal static async Task<Dictionary<uint, string>> NamesAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
+    internal static async Task<Dictionary<uint, string>> ReadNodeNamesAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
         (await context.ReadStatusAsync(daemon, cancellationToken)).Nodes.ToDictionary(static node => node.Node, static node => node.Name);
 
     private static void Write(Utf8JsonWriter json, IReadOnlyList<Group> groups, bool withMembers) => json.WriteObjects("groups", groups, group =>
@@ -162,5 +162,5 @@ internal static class GroupCommands
     });
 
     private static void WriteMembers(Utf8JsonWriter json, IEnumerable<GroupMember> members) =>
-        json.WriteObjects("members", members, member => GroupEventLines.WriteFields(json, member));
+        json.WriteObjects("members", members, member => GroupEventWriter.WriteMemberProperties(json, member));
 }

@@ -10,11 +10,11 @@ namespace Membership.Cli.Groups;
 internal sealed class GroupTail(CommandContext context, MembershipClient daemon, long count)
 {
     // The error code with which the daemon ends a watch that was too slow and did not even read the disconnect notice.
-    private const string CutWord = "WATCH_CUT";
+    private const string SlowWatcherErrorCode = "WATCH_CUT";
 
     private long _messages;
     private ulong _position;   // The position of the last printed event, or the initial resume position.
-    private string? _boot;     // The daemon's incarnation id. Null before the first response.
+    private string? _incarnation;     // The daemon's incarnation id. Null before the first response.
 
     /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(WatchGroupRequest request, IReadOnlyDictionary<uint, string> names, CancellationToken cancellationToken)
@@ -23,29 +23,29 @@ internal sealed class GroupTail(CommandContext context, MembershipClient daemon,
             context, "waiting for the watch to begin",
             token => daemon.StreamAsync("Watching the group", cancel => daemon.GroupCalls.WatchGroup(request, cancellationToken: cancel), token), cancellationToken);
         using var lines = new LineBuffer(context.Host.Output);
-        var writer = new GroupEventLines(lines, context.Json, request.Group, names) { WithPayload = request.Payloads };
+        var writer = new GroupEventWriter(lines, context.Json, request.Group, names) { WithPayload = request.Payloads };
         _position = request.AfterPosition;
         try
         {
             await stream.WriteToAsync(lines, response => Write(writer, response, request), cancellationToken);
             return ExitCode.Ok;
         }
-        catch (CliException ended) when (ended.InnerException is MembershipException { Word: CutWord } cut)
+        catch (CliException ended) when (ended.InnerException is MembershipException { Word: SlowWatcherErrorCode } cut)
         {
-            var cutOff = CutOff(writer, new Cut { Resume = _position, Reason = cut.Detail }); // The daemon's disconnect notice did not arrive, so build one here.
+            var error = ReportDisconnect(writer, new Cut { Resume = _position, Reason = cut.Detail }); // The daemon's disconnect notice did not arrive, so build one here.
             await lines.FlushAsync(CancellationToken.None);
-            throw cutOff;
+            throw error;
         }
     }
 
     // Prints the events of one response. Returns true when the message count is reached.
-    private bool Write(GroupEventLines writer, WatchGroupResponse response, WatchGroupRequest request)
+    private bool Write(GroupEventWriter writer, WatchGroupResponse response, WatchGroupRequest request)
     {
-        if (_boot is null && response.Boot.Length == 0 && request.AfterPosition > 0) // An older daemon cannot resume and would silently skip events.
-            throw new CliException(ErrorCatalogue.NotOffered, ("detail", "resuming a group watch after a position"));
-        if (_boot is null || response.Boot.Length > 0)
-            _boot = response.Boot;
-        var hash = 0;
+        if (_incarnation is null && response.Boot.Length == 0 && request.AfterPosition > 0) // An older daemon cannot resume and would silently skip events.
+            throw new CliException(ErrorCatalogue.Unsupported, ("detail", "resuming a group watch after a position"));
+        if (_incarnation is null || response.Boot.Length > 0)
+            _incarnation = response.Boot;
+        var digestIndex = 0;
         foreach (var item in response.Events)
         {
             if (item.Position > 0)
@@ -53,25 +53,25 @@ internal sealed class GroupTail(CommandContext context, MembershipClient daemon,
             switch (item.EventCase)
             {
                 case GroupEvent.EventOneofCase.Membership:
-                    writer.Membership(item.Membership, item.TNs);
+                    writer.WriteMembership(item.Membership, item.TNs);
                     break;
                 case GroupEvent.EventOneofCase.Message:
-                    writer.Message(item.Message, hash < response.Sha256.Count ? response.Sha256[hash++].Span : [], item.TNs);
+                    writer.WriteMessage(item.Message, digestIndex < response.Sha256.Count ? response.Sha256[digestIndex++].Span : [], item.TNs);
                     if (++_messages == count)
                         return true;
                     break;
                 case GroupEvent.EventOneofCase.Cut:
-                    throw CutOff(writer, item.Cut);
+                    throw ReportDisconnect(writer, item.Cut);
                 default:
-                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", $"a group event of unknown type {item.EventCase}"));
+                    throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", context.Socket), ("detail", $"a group event of unknown type {item.EventCase}"));
             }
         }
         return false;
     }
 
-    private CliException CutOff(GroupEventLines writer, Cut cut)
+    private CliException ReportDisconnect(GroupEventWriter writer, Cut cut)
     {
-        writer.Cut(cut, _boot ?? "");
-        return new CliException(ErrorCatalogue.GroupCutOff, ("detail", cut.Reason), ("from", $" with --after {cut.Resume}{(_boot is { Length: > 0 } ? $" --boot {_boot}" : "")}"));
+        writer.WriteDisconnect(cut, _incarnation ?? "");
+        return new CliException(ErrorCatalogue.GroupReaderDisconnected, ("detail", cut.Reason), ("from", $" with --after {cut.Resume}{(_incarnation is { Length: > 0 } ? $" --boot {_incarnation}" : "")}"));
     }
 }

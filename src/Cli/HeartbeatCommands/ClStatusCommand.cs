@@ -27,17 +27,17 @@ internal static class ClStatusCommand
 
     private static readonly SubCommand[] SubCommands =
     [
-        new("hbstatus", "mv", 0, static (answers, _) => answers.IsRunning()),
-        new("listnodes", "mpnv", 0, static (answers, _) => answers.Nodes()),
-        new("nodestatus", "m", 1, static (answers, words) => answers.StateOf(words[0])),
-        new("nodetype", "m", 1, static (answers, words) => answers.TypeOf(words[0])),
-        new("nodeweight", "m", 1, static (answers, words) => answers.WeightOf(words[0])),
-        new("nodesite", "m", 1, static (answers, words) => answers.SiteOf(words[0])),
-        new("listhblinks", "mv", 1, static (answers, words) => answers.LinksOf(words[0])),
-        new("hblinkstatus", "m", 2, static (answers, words) => answers.StateOf(words[0], words[1])),
-        new("clientstatus", "m", 2, static (answers, _) => answers.Client()),
-        new("rscstatus", "m", 0, static (answers, _) => answers.Held()),
-        new("hbparameter", "mp:", 0, static (answers, _) => answers.Parameter()),
+        new("hbstatus", "mv", 0, static (queries, _) => queries.PrintDaemonStatus()),
+        new("listnodes", "mpnv", 0, static (queries, _) => queries.PrintNodes()),
+        new("nodestatus", "m", 1, static (queries, operands) => queries.PrintNodeStatus(operands[0])),
+        new("nodetype", "m", 1, static (queries, operands) => queries.PrintNodeType(operands[0])),
+        new("nodeweight", "m", 1, static (queries, operands) => queries.PrintNodeWeight(operands[0])),
+        new("nodesite", "m", 1, static (queries, operands) => queries.PrintNodeSite(operands[0])),
+        new("listhblinks", "mv", 1, static (queries, operands) => queries.PrintLinks(operands[0])),
+        new("hblinkstatus", "m", 2, static (queries, operands) => queries.PrintLinkStatus(operands[0], operands[1])),
+        new("clientstatus", "m", 2, static (queries, _) => queries.PrintClientStatus()),
+        new("rscstatus", "m", 0, static (queries, _) => queries.PrintResourceStatus()),
+        new("hbparameter", "mp:", 0, static (queries, _) => queries.PrintParameter()),
     ];
 
     /// <summary>Runs one <c>cl_status</c> sub-command and returns its exit code.</summary>
@@ -47,40 +47,40 @@ internal static class ClStatusCommand
         if (arguments is [] or ["-h"] or ["--help"])
         {
             await output.WriteAsync(Usage);
-            return StatusExit.Yes;
+            return ClStatusExitCode.Yes;
         }
         if (Array.Find(SubCommands, each => each.Name == arguments[0]) is not { } command)
-            return Wrong($"{Escape.ForTerminal(arguments[0])}: invalid sub-command.");
-        if (StatusOptions.Read(arguments.Skip(1), command.Letters, out var options) is { } problem)
-            return Wrong(Escape.ForTerminal(problem));
-        if (options!.Words.Count < command.Parameters)   // Not null, because parsing succeeded.
-            return Wrong("Not enough parameters.");
+            return ReportUsageError($"{Escape.ForTerminal(arguments[0])}: invalid sub-command.");
+        if (ClStatusOptions.Parse(arguments.Skip(1), command.OptionString, out var options) is { } problem)
+            return ReportUsageError(Escape.ForTerminal(problem));
+        if (options!.Operands.Count < command.RequiredArgumentCount)   // Not null, because parsing succeeded.
+            return ReportUsageError("Not enough parameters.");
         try
         {
             var (status, resources) = await ReadAsync(context, cancellationToken);
-            return command.Answer(new StatusAnswers(status, resources, options, output, error), options.Words);
+            return command.Execute(new ClStatusQueries(status, resources, options, output, error), options.Operands);
         }
         catch (CliException failure) when (command.Name == "hbstatus" && failure.Entry.ExitCode == ExitCode.Unreachable)
         {
             await output.WriteLineAsync("Heartbeat is stopped on this machine.");
-            return StatusExit.No;
+            return ClStatusExitCode.No;
         }
-        catch (CliException failure) when (command.Name == "hbstatus" && failure.Entry == ErrorCatalogue.Refused)
+        catch (CliException failure) when (command.Name == "hbstatus" && failure.Entry == ErrorCatalogue.PermissionDenied)
         {
             await output.WriteLineAsync("Heartbeat is apparently running on this machine, but refuses my connection");
-            return StatusExit.Yes;
+            return ClStatusExitCode.Yes;
         }
         catch (CliException failure)
         {
             await error.WriteLineAsync("cl_status: ERROR: Cannot signon with heartbeat");
             ErrorWriter.Write(error, failure, json: false);
-            return failure.Entry == ErrorCatalogue.TimedOut ? StatusExit.TimedOut : StatusExit.No;
+            return failure.Entry == ErrorCatalogue.TimedOut ? ClStatusExitCode.TimedOut : ClStatusExitCode.No;
         }
 
-        int Wrong(string sentence)
+        int ReportUsageError(string message)
         {
-            error.WriteLine($"cl_status: ERROR: {sentence}");
-            return StatusExit.BadParameter;
+            error.WriteLine($"cl_status: ERROR: {message}");
+            return ClStatusExitCode.BadParameter;
         }
     }
 
@@ -88,13 +88,13 @@ internal static class ClStatusCommand
         await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrNoneAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrEmptyAsync(daemon, token));
         }, cancellationToken);
 
     /// <summary>The definition of a <c>cl_status</c> sub-command.</summary>
     /// <param name="Name">The sub-command's name on the command line.</param>
-    /// <param name="Letters">The accepted options, as a getopt option string.</param>
-    /// <param name="Parameters">The number of required positional arguments. Extra arguments are ignored.</param>
-    /// <param name="Answer">Writes the output and returns the exit code.</param>
-    private sealed record SubCommand(string Name, string Letters, int Parameters, Func<StatusAnswers, IReadOnlyList<string>, int> Answer);
+    /// <param name="OptionString">The accepted options, as a getopt option string.</param>
+    /// <param name="RequiredArgumentCount">The number of required positional arguments. Extra arguments are ignored.</param>
+    /// <param name="Execute">Writes the output and returns the exit code.</param>
+    private sealed record SubCommand(string Name, string OptionString, int RequiredArgumentCount, Func<ClStatusQueries, IReadOnlyList<string>, int> Execute);
 }

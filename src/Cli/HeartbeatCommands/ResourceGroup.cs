@@ -4,17 +4,17 @@ using Membership.V1;
 namespace Membership.Cli.HeartbeatCommands;
 
 /// <summary>The equivalent of one line in heartbeat's haresources: a root resource and all resources colocated with it.</summary>
-/// <param name="First">The root resource, whose placement the other members follow.</param>
+/// <param name="Root">The root resource, whose placement the other members follow.</param>
 /// <param name="Members">All resources in the group, including the root.</param>
-internal sealed record ResourceGroup(ResourceStatus First, IReadOnlyList<ResourceStatus> Members)
+internal sealed record ResourceGroup(ResourceStatus Root, IReadOnlyList<ResourceStatus> Members)
 {
     /// <summary>Groups the cluster's resources by colocation, in configuration order.</summary>
-    public static IReadOnlyList<ResourceGroup> Of(ResourceTable table)
+    public static IReadOnlyList<ResourceGroup> FromTable(ResourceTable table)
     {
         var byName = table.Resources.ToDictionary(static resource => resource.Name);
-        return [.. table.Resources.GroupBy(FirstOf).Select(static group => new ResourceGroup(group.Key, [.. group]))];
+        return [.. table.Resources.GroupBy(FindRoot).Select(static group => new ResourceGroup(group.Key, [.. group]))];
 
-        ResourceStatus FirstOf(ResourceStatus resource)
+        ResourceStatus FindRoot(ResourceStatus resource)
         {
             while (byName.TryGetValue(resource.With, out var with))
                 resource = with;
@@ -23,22 +23,22 @@ internal sealed record ResourceGroup(ResourceStatus First, IReadOnlyList<Resourc
     }
 
     /// <summary>Returns whether the node is the group's first preference. A group without a preference is foreign on every node.</summary>
-    public bool IsAtHomeOn(uint node) => First.Prefer.FirstOrDefault() == node;
+    public bool IsFirstPreference(uint node) => Root.Prefer.FirstOrDefault() == node;
 
     /// <summary>Returns the <c>cl_status rscstatus</c> value for a node: none, local, foreign, all or transition.</summary>
-    public static string HeldBy(uint node, ResourceTable table)
+    public static string GetRscStatus(uint node, ResourceTable table)
     {
-        var groups = Of(table);
+        var groups = FromTable(table);
         if (groups.Count == 0)
             return "none";
-        var here = groups.Where(group => group.First.Owner == node || group.First.Wanted == node).ToList();
-        if (!table.Quorate || here.SelectMany(static group => group.Members).Any(static resource => !Settling.IsSettled(resource)))
+        var groupsOnNode = groups.Where(group => group.Root.Owner == node || group.Root.Wanted == node).ToList();
+        if (!table.Quorate || groupsOnNode.SelectMany(static group => group.Members).Any(static resource => !ResourceProgress.IsSettled(resource)))
             return "transition";   // Without quorum the table is stale: this node's resources are stopping or have stopped.
-        here.RemoveAll(group => group.First.Owner != node);
-        if (here.Count == 0)
+        groupsOnNode.RemoveAll(group => group.Root.Owner != node);
+        if (groupsOnNode.Count == 0)
             return "none";
-        var local = here.Count(group => group.IsAtHomeOn(node));
-        if (here.Count == groups.Count(static group => group.First.Owner != 0) || (local > 0 && local < here.Count))
+        var local = groupsOnNode.Count(group => group.IsFirstPreference(node));
+        if (groupsOnNode.Count == groups.Count(static group => group.Root.Owner != 0) || (local > 0 && local < groupsOnNode.Count))
             return "all";
         return local > 0 ? "local" : "foreign";
     }

@@ -10,14 +10,14 @@ internal static class StandbyCommands
     /// <summary>Runs <c>hb_standby</c>: moves the groups in the requested category away from this node.</summary>
     public static async Task<int> StandbyAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
-        if (KindOf(context, arguments) is not { } asked)
+        if (ParseKind(context, arguments) is not { } requestedKind)
             return ExitCode.Failed;
-        var kind = asked == "failback" ? "foreign" : asked;
+        var kind = requestedKind == "failback" ? "foreign" : requestedKind;
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        var moves = await GroupMoves.BeginAsync(context, daemon, cancellationToken);
-        foreach (var group in moves.GroupsOf(kind).Where(group => group.First.Wanted == moves.Self))
-            await moves.GiveAwayAsync(group, cancellationToken);
-        moves.ThrowIfAnyStays();
+        var mover = await ResourceGroupMover.CreateAsync(context, daemon, cancellationToken);
+        foreach (var group in mover.GetGroups(kind).Where(group => group.Root.Wanted == mover.Self))
+            await mover.MoveAwayAsync(group, cancellationToken);
+        mover.ThrowIfAnyNotMoved();
         await context.Host.Error.WriteLineAsync($"Going standby [{kind}].");   // On a terminal, heartbeat also writes this to standard error.
         return ExitCode.Ok;
     }
@@ -25,33 +25,33 @@ internal static class StandbyCommands
     /// <summary>Runs <c>hb_takeover</c>: moves the groups in the requested category to this node.</summary>
     public static async Task<int> TakeOverAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
-        if (KindOf(context, arguments) is not { } asked)
+        if (ParseKind(context, arguments) is not { } requestedKind)
             return ExitCode.Failed;
-        var kind = asked == "failback" ? "all" : asked;   // The peer node in heartbeat treats "failback" as "all".
+        var kind = requestedKind == "failback" ? "all" : requestedKind;   // The peer node in heartbeat treats "failback" as "all".
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        var moves = await GroupMoves.BeginAsync(context, daemon, cancellationToken);
-        foreach (var group in moves.GroupsOf(kind).Where(group => group.First.Wanted != 0))
+        var mover = await ResourceGroupMover.CreateAsync(context, daemon, cancellationToken);
+        foreach (var group in mover.GetGroups(kind).Where(group => group.Root.Wanted != 0))
         {
-            if (group.First.Wanted != moves.Self)
-                await moves.FetchAsync(group, cancellationToken);
-            else if (group.IsAtHomeOn(moves.Self) && group.First.MovedTo != 0 && Settling.HasArrived(group.First))
-                await moves.ForgetMoveAsync(group, cancellationToken);
+            if (group.Root.Wanted != mover.Self)
+                await mover.MoveHereAsync(group, cancellationToken);
+            else if (group.IsFirstPreference(mover.Self) && group.Root.MovedTo != 0 && ResourceProgress.HasReachedTarget(group.Root))
+                await mover.ClearMoveAsync(group, cancellationToken);
         }
-        moves.ThrowIfAnyStays();
+        mover.ThrowIfAnyNotMoved();
         return ExitCode.Ok;
     }
 
     // Returns the requested category, or prints the usage and returns null if the arguments are invalid.
-    private static string? KindOf(CommandContext context, IReadOnlyList<string> arguments)
+    private static string? ParseKind(CommandContext context, IReadOnlyList<string> arguments)
     {
         var kind = arguments is [] ? "all" : arguments[0];
         if (arguments.Count <= 1 && Kinds.Contains(kind))
             return kind;
         if (arguments.Count > 1)
-            context.Host.Error.WriteLine($"{context.Program}: too many arguments");
+            context.Host.Error.WriteLine($"{context.ClientName}: too many arguments");
         else if (kind != "--help")
-            context.Host.Error.WriteLine($"{context.Program}: wrong resources({Escape.ForTerminal(kind)}).");
-        context.Host.Error.WriteLine($"usage:\n{context.Program} [{string.Join('|', Kinds)}]");
+            context.Host.Error.WriteLine($"{context.ClientName}: wrong resources({Escape.ForTerminal(kind)}).");
+        context.Host.Error.WriteLine($"usage:\n{context.ClientName} [{string.Join('|', Kinds)}]");
         return null;
     }
 }

@@ -28,7 +28,7 @@ internal static class DaemonManPage
     /// <summary>Returns the manual page as roff source.</summary>
     public static string Render()
     {
-        var page = ManPages.Begin("membershipd", "daemon of a Membership cluster", section: 8);
+        var page = ManPages.StartPage("membershipd", "daemon of a Membership cluster", section: 8);
         page.Section("SYNOPSIS")
             .Synopsis("membershipd", ["--config FILE", "--node NAME", "[OPTIONS]"])
             .Synopsis("membershipd", ["--check-config [FILE]", "[--node NAME]", "[--effective]", "[--json]"]);
@@ -37,8 +37,8 @@ internal static class DaemonManPage
                 "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
             .Paragraph("The daemon reports readiness to the service manager (sd_notify) and in its log.");
         page.Section("OPTIONS");
-        foreach (var (name, value, meaning) in Options)
-            page.Term(name, value, meaning);
+        foreach (var (name, value, description) in Options)
+            page.Term(name, value, description);
         ManPages.AddTerms(page, "EXIT STATUS",
         [
             ("0", "Clean shutdown."), ("64", "Invalid command line."), ("65", "The state directory is corrupt or belongs to another node or process."),
@@ -50,6 +50,6 @@ internal static class DaemonManPage
             ("/var/lib/membership", "The state directory, mode 0700."),
             ("/run/membership/api.sock", "The Unix socket for clients."),
         ]);
-        return ManPages.SeeAlso(page, ["mbr(1)", "mbr-config(1)", "mbr-key(1)", "mbr-doctor(1)"]);
+        return ManPages.FinishPage(page, ["mbr(1)", "mbr-config(1)", "mbr-key(1)", "mbr-doctor(1)"]);
     }
 }

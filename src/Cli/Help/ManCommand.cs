@@ -7,15 +7,15 @@ internal static class ManCommand
 {
     /// <summary>Builds <c>mbr man</c>.</summary>
     /// <param name="host">The streams and environment of the process.</param>
-    /// <param name="build">Builds the complete command tree.</param>
-    public static Command Create(CliHost host, Func<CliHost, RootCommand> build)
+    /// <param name="buildCommandTree">Builds the complete command tree.</param>
+    public static Command Create(CliHost host, Func<CliHost, RootCommand> buildCommandTree)
     {
         var page = new Argument<string?>("PAGE") { Description = "For example mbr, mbr-status or membershipd (default mbr).", Arity = ArgumentArity.ZeroOrOne };
         var output = new Option<string?>("--out") { Description = "Write all pages to this directory, creating it if needed.", HelpName = "DIR" };
         var command = new Command("man", "Print a manual page, or write all pages to a directory with --out. To read one: mbr man mbr-quorum | man -l -.") { page, output };
         command.SetAction(parse =>
         {
-            var pages = ManPages.All(CommandShape.Of(build(host)));
+            var pages = ManPages.RenderAll(CommandDescriptor.From(buildCommandTree(host)));
             if (parse.GetValue(output) is { } folder)
                 WriteAll(host, folder, pages);
             else
@@ -25,10 +25,10 @@ internal static class ManCommand
         return command;
     }
 
-    private static string Find(IReadOnlyList<(string File, string Text)> pages, string asked)
+    private static string Find(IReadOnlyList<(string File, string Text)> pages, string pageName)
     {
-        var found = pages.FirstOrDefault(page => page.File == asked || Path.GetFileNameWithoutExtension(page.File) == asked);
-        return found.Text ?? throw new CliException(ErrorCatalogue.NoSuchPage, ("page", asked));
+        var found = pages.FirstOrDefault(page => page.File == pageName || Path.GetFileNameWithoutExtension(page.File) == pageName);
+        return found.Text ?? throw new CliException(ErrorCatalogue.NoSuchPage, ("page", pageName));
     }
 
     // The pages are generated files, so it is safe to overwrite those of an older version.

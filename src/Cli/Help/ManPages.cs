@@ -8,7 +8,7 @@ namespace Membership.Cli.Help;
 /// <summary>Generates mbr(1), one manual page per top-level command, and membershipd(8). The mbr pages come from the command tree, so they always match the program.</summary>
 internal static class ManPages
 {
-    private const string Manual = "Membership";
+    private const string ManualName = "Membership";
 
     private static readonly (string Name, string Meaning)[] Environment =
     [
@@ -30,61 +30,61 @@ internal static class ManPages
     ];
 
     /// <summary>Returns the file name and roff source of every manual page.</summary>
-    public static IReadOnlyList<(string File, string Text)> All(CommandShape root) =>
+    public static IReadOnlyList<(string File, string Text)> RenderAll(CommandDescriptor root) =>
     [
-        ("mbr.1", Root(root)),
-        .. root.Commands.Select(command => ($"mbr-{command.Name}.1", Noun(command))),
+        ("mbr.1", RenderRootPage(root)),
+        .. root.Subcommands.Select(command => ($"mbr-{command.Name}.1", RenderCommandPage(command))),
         ("membershipd.8", DaemonManPage.Render()),
     ];
 
-    private static string Root(CommandShape root)
+    private static string RenderRootPage(CommandDescriptor root)
     {
-        var page = Begin("mbr", root.Description);
+        var page = StartPage("mbr", root.Description);
         page.Section("SYNOPSIS").Synopsis("mbr", ["[COMMAND]", "[OPTIONS]"]);
         page.Section("DESCRIPTION")
             .Text("mbr queries the local daemon, membershipd(8), and prints the response as text, or as JSON with --json. " +
                 "Without a command it runs mbr status. Options must follow the command.");
         page.Section("COMMANDS");
-        foreach (var command in root.All().Where(static command => command is { Runs: true, Path.Length: > 0 }))
-            page.Term($"mbr {command.Path}", Arguments(command), command.Description);
+        foreach (var command in root.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }))
+            page.Term($"mbr {command.Path}", FormatArguments(command), command.Description);
         page.Section("DAEMON CONNECTION OPTIONS");
         foreach (var option in root.Options.Where(static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
-            Add(page, option);
+            AddOption(page, option);
         AddExitCodes(page);
         page.Section("ERRORS").Text("Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
             "With --json, an error is one object with the same fields.");
         AddTerms(page, "ENVIRONMENT", Environment);
         AddTerms(page, "FILES", Files);
-        return SeeAlso(page, [.. root.Commands.Select(static command => $"mbr-{command.Name}(1)"), "membershipd(8)"]);
+        return FinishPage(page, [.. root.Subcommands.Select(static command => $"mbr-{command.Name}(1)"), "membershipd(8)"]);
     }
 
-    private static string Noun(CommandShape noun)
+    private static string RenderCommandPage(CommandDescriptor topLevelCommand)
     {
-        var page = Begin($"mbr-{noun.Name}", noun.Description);
+        var page = StartPage($"mbr-{topLevelCommand.Name}", topLevelCommand.Description);
         page.Section("SYNOPSIS");
-        var verbs = noun.All().Where(static command => command.Runs).ToList();
-        foreach (var verb in verbs)
-            page.Synopsis($"mbr {verb.Path}", verb.Options.Select(Usage).Append(Arguments(verb)).Where(static part => part.Length > 0));
-        page.Section("DESCRIPTION").Text(noun.Description);
-        foreach (var verb in verbs)
+        var subcommands = topLevelCommand.SelfAndDescendants().Where(static command => command.HasAction).ToList();
+        foreach (var subcommand in subcommands)
+            page.Synopsis($"mbr {subcommand.Path}", subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
+        page.Section("DESCRIPTION").Text(topLevelCommand.Description);
+        foreach (var subcommand in subcommands)
         {
-            if (verb != noun)
-                page.Subsection($"mbr {verb.Path}").Text(verb.Description);
-            foreach (var argument in verb.Arguments)
-                page.Term(argument.Name, "", WithChoices(argument));
-            foreach (var option in verb.Options)
-                Add(page, option);
+            if (subcommand != topLevelCommand)
+                page.Subsection($"mbr {subcommand.Path}").Text(subcommand.Description);
+            foreach (var argument in subcommand.Arguments)
+                page.Term(argument.Name, "", DescribeWithChoices(argument));
+            foreach (var option in subcommand.Options)
+                AddOption(page, option);
         }
         AddExitCodes(page);
-        return SeeAlso(page, ["mbr(1)", "membershipd(8)"]);
+        return FinishPage(page, ["mbr(1)", "membershipd(8)"]);
     }
 
     /// <summary>Starts a manual page with its title and NAME section.</summary>
-    public static Roff Begin(string name, string description, int section = 1) =>
-        new Roff(name, section, VersionCommand.Current, Manual).Section("NAME").Text($"{name} - {CompletionWords.FirstSentence(description)}");
+    public static RoffBuilder StartPage(string name, string description, int section = 1) =>
+        new RoffBuilder(name, section, VersionCommand.Current, ManualName).Section("NAME").Text($"{name} - {CompletionCandidates.FirstSentence(description)}");
 
     /// <summary>Adds a section that lists terms and their descriptions.</summary>
-    public static void AddTerms(Roff page, string title, IEnumerable<(string Name, string Meaning)> terms)
+    public static void AddTerms(RoffBuilder page, string title, IEnumerable<(string Name, string Meaning)> terms)
     {
         page.Section(title);
         foreach (var (name, meaning) in terms)
@@ -92,25 +92,25 @@ internal static class ManPages
     }
 
     /// <summary>Adds the SEE ALSO section and returns the finished page.</summary>
-    public static string SeeAlso(Roff page, IEnumerable<string> pages) => page.Section("SEE ALSO").Text(string.Join(", ", pages)).ToString();
+    public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) => page.Section("SEE ALSO").Text(string.Join(", ", pages)).ToString();
 
-    private static void AddExitCodes(Roff page) =>
-        AddTerms(page, "EXIT STATUS", ExitCode.All.Select(static code => (code.Code.ToString(CultureInfo.InvariantCulture), Capital(code.Meaning))));
+    private static void AddExitCodes(RoffBuilder page) =>
+        AddTerms(page, "EXIT STATUS", ExitCode.All.Select(static code => (code.Code.ToString(CultureInfo.InvariantCulture), ToSentence(code.Meaning))));
 
-    private static void Add(Roff page, OptionShape option) =>
-        page.Term(string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)), option.ValueName ?? "", WithChoices(option));
+    private static void AddOption(RoffBuilder page, OptionDescriptor option) =>
+        page.Term(string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)), option.ValueName ?? "", DescribeWithChoices(option));
 
-    private static string WithChoices(OptionShape option) =>
+    private static string DescribeWithChoices(OptionDescriptor option) =>
         option.Choices.Count is > 0 and < 12 ? $"{option.Description} One of {string.Join(", ", option.Choices)}." : option.Description;
 
-    private static string Usage(OptionShape option)
+    private static string FormatUsage(OptionDescriptor option)
     {
         var usage = option.ValueName is null ? option.Name : $"{option.Name} {option.ValueName}";
         return option.IsRequired ? usage : $"[{usage}]";
     }
 
-    private static string Arguments(CommandShape command) =>
+    private static string FormatArguments(CommandDescriptor command) =>
         string.Join(' ', command.Arguments.Select(static argument => argument.IsRequired ? argument.Name : $"[{argument.Name}]"));
 
-    private static string Capital(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
+    private static string ToSentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
 }

@@ -5,10 +5,10 @@ namespace Membership.Cli.History;
 
 /// <summary>A date, a time of day or both, in the formats used by ISO 8601, journalctl, systemctl and <c>date</c>.</summary>
 /// <param name="Date">The tokens of the date. Empty if only a time of day was given.</param>
-/// <param name="Clock">The time of day. Midnight if only a date was given.</param>
+/// <param name="TimeOfDay">The time of day. Midnight if only a date was given.</param>
 /// <param name="Zone">The time zone given in the text, or the local time zone.</param>
 /// <param name="IsDaylight">Whether a zone abbreviation such as CEST selects daylight saving time or standard time. Null if no abbreviation was given.</param>
-internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan Clock, TimeZoneInfo Zone, bool? IsDaylight)
+internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan TimeOfDay, TimeZoneInfo Zone, bool? IsDaylight)
 {
     /// <summary>A date without a year is taken to be in an earlier year if it would be more than this many days in the future.</summary>
     private const int DaysAheadMax = 31;
@@ -16,21 +16,21 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     /// <summary>The longest gap between two leap years, which bounds the search for the year of February 29.</summary>
     private const int YearsBackMax = 8;
 
-    private static readonly string[] NamedMonths = ["MMM d yyyy", "MMMM d yyyy", "d MMM yyyy", "d MMMM yyyy"];
-    private static readonly string[] Unambiguous =
-        ["yyyy-M-d", "yyyy/M/d", "yyyy.M.d", "yyyy-M", "MMM yyyy", "MMMM yyyy", "d-MMM-yyyy", "d/MMM/yyyy", .. NamedMonths];
-    private static readonly string[] DayFirst = ["d/M/yyyy", "d.M.yyyy", "d-M-yyyy"];
-    private static readonly string[] MonthFirst = ["M/d/yyyy", "M.d.yyyy", "M-d-yyyy"];
+    private static readonly string[] NamedMonthFormats = ["MMM d yyyy", "MMMM d yyyy", "d MMM yyyy", "d MMMM yyyy"];
+    private static readonly string[] UnambiguousFormats =
+        ["yyyy-M-d", "yyyy/M/d", "yyyy.M.d", "yyyy-M", "MMM yyyy", "MMMM yyyy", "d-MMM-yyyy", "d/MMM/yyyy", .. NamedMonthFormats];
+    private static readonly string[] DayFirstFormats = ["d/M/yyyy", "d.M.yyyy", "d-M-yyyy"];
+    private static readonly string[] MonthFirstFormats = ["M/d/yyyy", "M.d.yyyy", "M-d-yyyy"];
 
     /// <summary>Splits the text into date, time of day and time zone. Returns null if it has neither a date nor a valid time of day.</summary>
     public static CalendarTime? Parse(string text, TimeZoneInfo local)
     {
-        var found = ClockPattern().Match(text);
-        if (TimeRange().IsMatch(text) || (found.Success ? ClockOf(found) : TimeSpan.Zero) is not { } clock) return null;
+        var found = TimeOfDayPattern().Match(text);
+        if (TimeRange().IsMatch(text) || (found.Success ? ParseTimeOfDay(found) : TimeSpan.Zero) is not { } clock) return null;
         var rest = found.Success ? $"{text[..found.Index]} {text[(found.Index + found.Length)..]}" : text;
         List<string> words = [.. rest.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)];
         var (zone, isDaylight) = (local, (bool?)null);
-        if (words.FindIndex(word => ZoneOf(word, local) is not null) is >= 0 and var index && ZoneOf(words[index], local) is { } named)
+        if (words.FindIndex(word => ParseZone(word, local) is not null) is >= 0 and var index && ParseZone(words[index], local) is { } named)
         {
             (zone, isDaylight) = named;
             words.RemoveAt(index);
@@ -46,23 +46,23 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     public DateTimeOffset Resolve(DateTimeOffset now, DateTimeOffset start)
     {
         var wallClock = TimeZoneInfo.ConvertTime(now, Zone).DateTime;
-        if (Date.Count > 0) return On(DayOf(wallClock.Date));
-        var isPast = Offsets(wallClock.Date + Clock).Any(offset => wallClock.Date + Clock - offset <= now.UtcDateTime);
+        if (Date.Count > 0) return ResolveOnDay(ParseDate(wallClock.Date));
+        var isPast = GetUtcOffsets(wallClock.Date + TimeOfDay).Any(offset => wallClock.Date + TimeOfDay - offset <= now.UtcDateTime);
         var day = isPast ? wallClock.Date : wallClock.Date.AddDays(-1);
-        return On(day + Clock < TimeZoneInfo.ConvertTime(start, Zone).DateTime ? day.AddDays(1) : day);
+        return ResolveOnDay(day + TimeOfDay < TimeZoneInfo.ConvertTime(start, Zone).DateTime ? day.AddDays(1) : day);
     }
 
-    private DateTimeOffset On(DateTime day)
+    private DateTimeOffset ResolveOnDay(DateTime day)
     {
-        var at = day + Clock;
+        var at = day + TimeOfDay;
         if (at.Year is < 1970 or 9999) return at.Year < 1970 ? DateTimeOffset.UnixEpoch : DateTimeOffset.MaxValue;
         if (Zone.IsInvalidTime(at))
         {
-            if (Clock == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // Daylight saving time makes this day start at 01:00.
+            if (TimeOfDay == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // Daylight saving time makes this day start at 01:00.
             throw new FormatException("this time does not exist, because daylight saving time skips it");
         }
 
-        List<DateTimeOffset> instants = [.. Offsets(at).Select(offset => new DateTimeOffset(at, offset)).Order()];
+        List<DateTimeOffset> instants = [.. GetUtcOffsets(at).Select(offset => new DateTimeOffset(at, offset)).Order()];
         if (IsDaylight is { } isDaylight) instants.RemoveAll(instant => Zone.IsDaylightSavingTime(instant) != isDaylight);
         return instants switch
         {
@@ -73,42 +73,42 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         };
     }
 
-    private TimeSpan[] Offsets(DateTime at) => Zone.IsAmbiguousTime(at) ? Zone.GetAmbiguousTimeOffsets(at) : [Zone.GetUtcOffset(at)];
+    private TimeSpan[] GetUtcOffsets(DateTime at) => Zone.IsAmbiguousTime(at) ? Zone.GetAmbiguousTimeOffsets(at) : [Zone.GetUtcOffset(at)];
 
-    private DateTime DayOf(DateTime today)
+    private DateTime ParseDate(DateTime today)
     {
-        var weekday = WeekdayOf(Date[0]);
+        var weekday = ParseWeekday(Date[0]);
         var text = string.Join(' ', Date.Skip(weekday is null ? 0 : 1));
         var day = text.ToLowerInvariant() switch
         {
             "today" => today,
             "yesterday" => today.AddDays(-1),
-            _ => Exact(text, Unambiguous) ?? Numeric(text) ?? WithoutYear(text, today)
-                ?? throw new FormatException($"\"{string.Join(' ', Date)}\" is not a date or a known zone; examples: {Moment.Forms}"),
+            _ => ParseExact(text, UnambiguousFormats) ?? ParseNumericDate(text) ?? ParseDateWithoutYear(text, today)
+                ?? throw new FormatException($"\"{string.Join(' ', Date)}\" is not a date or a known zone; examples: {TimeArgument.Examples}"),
         };
         return weekday is null || weekday == day.DayOfWeek ? day : throw new FormatException($"that date is a {day.DayOfWeek}");
     }
 
-    private static DateTime? Numeric(string text) => (Exact(text, DayFirst), Exact(text, MonthFirst)) switch
+    private static DateTime? ParseNumericDate(string text) => (ParseExact(text, DayFirstFormats), ParseExact(text, MonthFirstFormats)) switch
     {
         ({ } one, { } other) when one != other => throw new FormatException("day and month are ambiguous; write YYYY-MM-DD"),
         var (one, other) => one ?? other,
     };
 
-    private static DateTime? WithoutYear(string text, DateTime today) =>
+    private static DateTime? ParseDateWithoutYear(string text, DateTime today) =>
         Enumerable.Range(-1, YearsBackMax + 2)
-            .Select(back => Exact(string.Create(CultureInfo.InvariantCulture, $"{text} {today.Year - back}"), NamedMonths))
+            .Select(back => ParseExact(string.Create(CultureInfo.InvariantCulture, $"{text} {today.Year - back}"), NamedMonthFormats))
             .FirstOrDefault(day => day <= today.AddDays(DaysAheadMax));
 
-    private static DateTime? Exact(string text, string[] formats) =>
+    private static DateTime? ParseExact(string text, string[] formats) =>
         DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var day) ? day : null;
 
-    private static DayOfWeek? WeekdayOf(string word) => Enum.GetValues<DayOfWeek>().Cast<DayOfWeek?>()
+    private static DayOfWeek? ParseWeekday(string word) => Enum.GetValues<DayOfWeek>().Cast<DayOfWeek?>()
         .FirstOrDefault(day => word.Length >= 3 && $"{day}".StartsWith(word, StringComparison.OrdinalIgnoreCase));
 
-    private static TimeSpan? ClockOf(Match found)
+    private static TimeSpan? ParseTimeOfDay(Match found)
     {
-        var (hour, minute, second) = (Number(found, "hour"), Number(found, "minute"), Number(found, "second"));
+        var (hour, minute, second) = (ParseGroupNumber(found, "hour"), ParseGroupNumber(found, "minute"), ParseGroupNumber(found, "second"));
         if (found.Groups["half"] is { Success: true } half)
         {
             if (hour is < 1 or > 12) return null;
@@ -120,12 +120,12 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     }
 
     /// <summary>Parses a time zone name, offset or abbreviation. Abbreviations are not unique (IST, CST), so only those of the local time zone are accepted.</summary>
-    private static (TimeZoneInfo Zone, bool? IsDaylight)? ZoneOf(string word, TimeZoneInfo local)
+    private static (TimeZoneInfo Zone, bool? IsDaylight)? ParseZone(string word, TimeZoneInfo local)
     {
         if (word.ToUpperInvariant() is "Z" or "UTC" or "GMT") return (TimeZoneInfo.Utc, null);
         if (OffsetPattern().Match(word) is { Success: true } found)
         {
-            var size = new TimeSpan(Number(found, "hour"), Number(found, "minute"), 0);
+            var size = new TimeSpan(ParseGroupNumber(found, "hour"), ParseGroupNumber(found, "minute"), 0);
             var offset = word.Contains('-', StringComparison.Ordinal) ? -size : size;
             return size <= TimeSpan.FromHours(14) ? (TimeZoneInfo.CreateCustomTimeZone(word, offset, word, word), null) : null;
         }
@@ -135,7 +135,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         return ZoneName().IsMatch(word) && TimeZoneInfo.TryFindSystemTimeZoneById(word, out var zone) ? (zone, null) : null;
     }
 
-    private static int Number(Match found, string group) =>
+    private static int ParseGroupNumber(Match found, string group) =>
         found.Groups[group].Success ? int.Parse(found.Groups[group].Value, CultureInfo.InvariantCulture) : 0;
 
     [GeneratedRegex(
@@ -144,7 +144,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
             | \ ?(?<half>[apAP])[mM]\b )
           (?![0-9:.])",
         RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex ClockPattern();
+    private static partial Regex TimeOfDayPattern();
 
     // Matches input such as 10:00-11:00, which is more likely a range than a time with an offset.
     [GeneratedRegex(@"(^| )[0-9]{1,2}:[0-9]{2}-[0-9]")]

@@ -16,8 +16,8 @@ internal static class DecisionCommands
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var decisions = await context.WithinTimeoutAsync("reading decisions", token => daemon.History.GetDecisionsAsync(parse.GetValue(withoutText), token), cancellationToken);
             var name = parse.GetRequiredValue(file);
-            NewFile.Write(name, Encoding.UTF8.GetString(decisions.Span), NewFile.Secret);
-            context.Answer(
+            NewFile.Write(name, Encoding.UTF8.GetString(decisions.Span), NewFile.SecretMode);
+            context.WriteResult(
                 json =>
                 {
                     json.WriteString("file", name);
@@ -33,7 +33,7 @@ internal static class DecisionCommands
     {
         var file = new Argument<string>("FILE") { Description = "A file written by mbr record." };
         var command = new Command("replay", "Replay recorded decisions with this version, without a cluster. Exits 0 if all decisions match. Otherwise prints the first difference and exits 1.") { file };
-        command.SetAction((parse, cancellationToken) => DaemonProgram.RunAsync(host, [$"--replay={parse.GetRequiredValue(file)}"], cancellationToken));
+        command.SetAction((parse, cancellationToken) => DaemonExecutable.RunAsync(host, [$"--replay={parse.GetRequiredValue(file)}"], cancellationToken));
         return command;
     }
 }

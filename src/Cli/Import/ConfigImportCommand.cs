@@ -11,7 +11,7 @@ namespace Membership.Cli.Import;
 /// <summary>Implements <c>mbr config import</c>, which converts a corosync, keepalived, heartbeat or ucarp configuration and generates a new cluster key.</summary>
 internal static class ConfigImportCommand
 {
-    private static readonly TimeSpan LookUpLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
@@ -33,29 +33,29 @@ internal static class ConfigImportCommand
         };
         command.SetAction(async (parse, cancellationToken) =>
         {
-            if (parse.GetValue(cluster) is { } name && !ConfigInitCommand.IsName(name))
+            if (parse.GetValue(cluster) is { } name && !ConfigInitCommand.IsValidName(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var notes = new List<ImportNote>();
-            var machine = host.Machine();
-            var foreign = await ForeignFiles.ReadAsync(parse.GetRequiredValue(sources), machine, notes, cancellationToken);
-            var known = Addresses(addresses.Name, parse.GetValue(addresses) ?? []);
-            var named = parse.GetValue(nodes) is { } list ? ConfigInitCommand.Parse(list) : [];
-            var found = named.Count > 0 ? known : await LookUpAsync(host, foreign.HostNames, known, cancellationToken);
-            var choices = new ImportChoices(parse.GetValue(cluster), named, found)
+            var machine = host.InspectLocalHost();
+            var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), machine, notes, cancellationToken);
+            var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
+            var explicitNodes = parse.GetValue(nodes) is { } list ? ConfigInitCommand.Parse(list) : [];
+            var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
+            var choices = new ImportOptions(parse.GetValue(cluster), explicitNodes, found)
             {
                 Machine = machine,
-                AgentParameters = await InstalledAgents.AskAsync(foreign.Agents, machine, host.Time, cancellationToken),
+                AgentParameters = await InstalledAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
             };
-            var configuration = foreign.Translate(choices, notes);
+            var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
-                notes.AddRange(LinkNetworks.Mixed([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
-                    .Select(text => new ImportNote(0, foreign.NamesAddresses ? NoteKind.Decision : NoteKind.Mistake, text)));
+                notes.AddRange(LinkNetworks.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
+                    .Select(text => new ImportNote(0, imported.HasExplicitAddresses ? NoteKind.Decision : NoteKind.Mistake, text)));
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
                 notes.Add(new ImportNote(0, NoteKind.Decision, $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
-            notes = ImportNote.Ordered(notes);
-            await WriteNotesAsync(host, foreign.Name, notes);
-            if (configuration is null || notes.Exists(static note => note.IsMistake))
-                throw Failed(foreign.Name, notes);
+            notes = ImportNote.Sort(notes);
+            await WriteNotesAsync(host, imported.Name, notes);
+            if (configuration is null || notes.Exists(static note => note.IsError))
+                throw CreateImportError(imported.Name, notes);
             return await WriteAsync(host, configuration, notes, parse.GetValue(output), parse.GetValue(json));
         });
         return command;
@@ -71,16 +71,16 @@ internal static class ConfigImportCommand
             files = [written, key, .. configuration.Secrets.Select(secret => Path.Combine(folder, secret.File))];
         }
         if (isJson)
-            await host.Out.WriteLineAsync(JsonText.Object(json => Write(json, configuration, text, files, notes)));
+            await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, configuration, text, files, notes)));
         else if (folder is null)
             await host.Out.WriteAsync(text);
         else
-            await host.Out.WriteLineAsync(Escape.ForTerminal($"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for {Counted.Of(configuration.Nodes.Count, "node")}.") +
+            await host.Out.WriteLineAsync(Escape.ForTerminal($"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for {Plural.Format(configuration.Nodes.Count, "node")}.") +
                 Escape.ForTerminal($" next: mbr config check {files[0]}"));
         return ExitCode.Ok;
     }
 
-    private static void Write(Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
+    private static void WriteJson(Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
     {
         json.WriteString("cluster", configuration.Cluster);
         json.WriteNumber("nodes", configuration.Nodes.Count);
@@ -99,15 +99,15 @@ internal static class ConfigImportCommand
     // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do not bury the others. The generated file lists each note separately.
     private static async Task WriteNotesAsync(CliHost host, string file, List<ImportNote> notes)
     {
-        foreach (var same in notes.GroupBy(static note => (note.File, note.Kind, Reason: note.Text[Math.Max(0, note.Text.IndexOf(": ", StringComparison.Ordinal))..])))
+        foreach (var group in notes.GroupBy(static note => (note.File, note.Kind, Reason: note.Text[Math.Max(0, note.Text.IndexOf(": ", StringComparison.Ordinal))..])))
         {
-            var (lines, whats) = (same.Select(static note => note.Line), same.Select(note => note.Text[..^same.Key.Reason.Length]).Distinct());
+            var (lines, subjects) = (group.Select(static note => note.Line), group.Select(note => note.Text[..^group.Key.Reason.Length]).Distinct());
             await host.Error.WriteLineAsync(Escape.ForTerminal(
-                $"{(same.Key.File.Length > 0 ? same.Key.File : file)}{(lines.Any(static line => line > 0) ? $":{string.Join(',', lines.Distinct())}" : "")}: {Mark(same.Key.Kind)}{string.Join(", ", whats)}{same.Key.Reason}"));
+                $"{(group.Key.File.Length > 0 ? group.Key.File : file)}{(lines.Any(static line => line > 0) ? $":{string.Join(',', lines.Distinct())}" : "")}: {SeverityPrefix(group.Key.Kind)}{string.Join(", ", subjects)}{group.Key.Reason}"));
         }
     }
 
-    private static string Mark(NoteKind kind) => kind switch
+    private static string SeverityPrefix(NoteKind kind) => kind switch
     {
         NoteKind.Mistake => "error: ",
         NoteKind.Decision => "action needed: ",
@@ -115,30 +115,30 @@ internal static class ConfigImportCommand
         _ => "",
     };
 
-    private static CliException Failed(string file, List<ImportNote> notes)
+    private static CliException CreateImportError(string file, List<ImportNote> notes)
     {
-        var mistakes = notes.FindAll(static note => note.IsMistake);
+        var errors = notes.FindAll(static note => note.IsError);
         return new CliException(ErrorCatalogue.ImportFailed,
-            ("file", mistakes[0].File.Length > 0 ? mistakes[0].File : file), ("count", Counted.Of(mistakes.Count, "error")), ("place", mistakes[0].Line > 0 ? $"in line {mistakes[0].Line}" : "about the whole file"), ("problem", mistakes[0].Text));
+            ("file", errors[0].File.Length > 0 ? errors[0].File : file), ("count", Plural.Format(errors.Count, "error")), ("place", errors[0].Line > 0 ? $"in line {errors[0].Line}" : "about the whole file"), ("problem", errors[0].Text));
     }
 
-    private static Dictionary<string, IReadOnlyList<IPAddress>> Addresses(string option, string[] given)
+    private static Dictionary<string, IReadOnlyList<IPAddress>> ParseAddressOptions(string option, string[] given)
     {
         var addresses = new Dictionary<string, IReadOnlyList<IPAddress>>(StringComparer.Ordinal);
         foreach (var pair in given)
         {
-            if (pair.Split('=', 2) is not [{ Length: > 0 } name, var text] || !WrittenAddress.TryRead(text, out var address) || address.Port != 0)
-                throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{option} {pair} is not NAME=ADDRESS"), ("help", "mbr config import --help"));
+            if (pair.Split('=', 2) is not [{ Length: > 0 } name, var text] || !AddressLiteral.TryParse(text, out var address) || address.Port != 0)
+                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"{option} {pair} is not NAME=ADDRESS"), ("help", "mbr config import --help"));
             addresses[name] = [address.Address, .. addresses.GetValueOrDefault(name, [])];   // A host may have one address per network.
         }
         return addresses;
     }
 
-    private static async Task<Dictionary<string, IReadOnlyList<IPAddress>>> LookUpAsync(
+    private static async Task<Dictionary<string, IReadOnlyList<IPAddress>>> ResolveHostNamesAsync(
         CliHost host, IReadOnlyList<string> names, Dictionary<string, IReadOnlyList<IPAddress>> known, CancellationToken cancellationToken)
     {
-        using var limit = new CancellationTokenSource(LookUpLimit, host.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
+        using var limit = new CancellationTokenSource(DnsTimeout, host.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         foreach (var name in names.Where(name => !known.ContainsKey(name)))
         {
             if (IPAddress.TryParse(name, out _))
@@ -148,7 +148,7 @@ internal static class ConfigImportCommand
             }
             try
             {
-                known[name] = await Dns.GetHostAddressesAsync(name, either.Token).WaitAsync(either.Token);
+                known[name] = await Dns.GetHostAddressesAsync(name, linked.Token).WaitAsync(linked.Token);
             }
             catch (SocketException)
             {

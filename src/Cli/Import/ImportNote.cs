@@ -32,12 +32,12 @@ internal sealed record ImportNote(int Line, NoteKind Kind, string Text)
     public string File { get; init; } = "";
 
     /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
-    public bool IsMistake => Kind == NoteKind.Mistake;
+    public bool IsError => Kind == NoteKind.Mistake;
 
     /// <summary>Creates a note about a source line.</summary>
     public static ImportNote At(OriginalLine at, NoteKind kind, string text) => new(at.Number, kind, text) { File = at.File };
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
-    public static List<ImportNote> Ordered(IEnumerable<ImportNote> notes) =>
+    public static List<ImportNote> Sort(IEnumerable<ImportNote> notes) =>
         [.. notes.OrderBy(static note => note.Kind).ThenBy(static note => note.File, StringComparer.Ordinal).ThenBy(static note => note.Line)];
 }

@@ -22,30 +22,30 @@ internal static class ImportRules
 
     /// <summary>Converts text to a valid resource name by replacing each invalid character with a dash.</summary>
     /// <param name="text">The name in the imported files.</param>
-    /// <param name="otherwise">The name to use if the text is empty.</param>
+    /// <param name="fallback">The name to use if the text is empty.</param>
     /// <param name="lengthMax">The length to truncate to, chosen to leave room for a suffix.</param>
-    public static string ResourceName(string text, string otherwise, int lengthMax)
+    public static string ToResourceName(string text, string fallback, int lengthMax)
     {
         var name = string.Concat(text.Select(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' ? letter : '-'));
-        return name.Length == 0 ? otherwise : name[..Math.Min(name.Length, lengthMax)];
+        return name.Length == 0 ? fallback : name[..Math.Min(name.Length, lengthMax)];
     }
 
     /// <summary>Validates a virtual IP and formats it for the configuration file. Returns null if the address is unusable.</summary>
     /// <param name="text">The address, without a prefix length.</param>
     /// <param name="prefixLength">The network prefix length, or 0 if unspecified.</param>
-    /// <param name="why">The error message. Meaningful only if the result is null.</param>
-    public static string? ServiceAddress(string text, int prefixLength, out string why)
+    /// <param name="error">The error message. Meaningful only if the result is null.</param>
+    public static string? FormatVirtualIp(string text, int prefixLength, out string error)
     {
-        why = $"{text} is not an IP address; use an address such as 10.0.0.100";
+        error = $"{text} is not an IP address; use an address such as 10.0.0.100";
         if (ForeignAddress.Parse(text) is not { } address)
             return null;
-        var problem = prefixLength > address.GetAddressBytes().Length * 8 ? $"not valid with prefix length {prefixLength}" : NodeAddress.WhyNotMovable(address, prefixLength);
-        why = $"{text} is {problem}; use an address that clients can reach and that no host already has";
+        var problem = prefixLength > address.GetAddressBytes().Length * 8 ? $"not valid with prefix length {prefixLength}" : NodeAddress.CheckVirtualIp(address, prefixLength);
+        error = $"{text} is {problem}; use an address that clients can reach and that no host already has";
         return problem is not null ? null : prefixLength == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefixLength}");
     }
 
     /// <summary>Parses a prefix length (24) or a netmask (255.255.255.0). Returns null if the text is neither.</summary>
-    public static int? PrefixLength(string text)
+    public static int? ParsePrefixLength(string text)
     {
         if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var length) && length is >= 1 and <= 128)
             return length;
@@ -56,9 +56,9 @@ internal static class ImportRules
     }
 
     /// <summary>Returns whether the text is a valid network interface name.</summary>
-    public static bool IsInterface(string name) =>
+    public static bool IsValidInterfaceName(string name) =>
         name.Length is >= 1 and <= InterfaceNameMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
 
     /// <summary>Returns whether the text has the form of an absolute path to a program.</summary>
-    public static bool IsProgram(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';
+    public static bool IsAbsoluteProgramPath(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';
 }

@@ -18,7 +18,7 @@ internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoin
     public string? OriginalId { get; init; }
 
     /// <summary>The node's fence devices, grouped into levels. All devices in a level must be off for the level to succeed.</summary>
-    public IReadOnlyList<IReadOnlyList<ImportedDevice>> Fence { get; init; } = [];
+    public IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> Fence { get; init; } = [];
 }
 
 /// <summary>The result of an import: another product's configuration translated to Membership settings.</summary>
@@ -31,7 +31,7 @@ internal sealed record ImportedConfiguration
     public required string Source { get; init; }
 
     /// <summary>A clause that explains why the old key is not reused, for a comment in the generated file.</summary>
-    public required string OldKey { get; init; }
+    public required string NewKeyReason { get; init; }
 
     /// <summary>The token timeout in milliseconds, or null to use the <c>lan</c> timing profile.</summary>
     public long? TokenMs { get; init; }
@@ -74,17 +74,17 @@ internal sealed record ImportedConfiguration
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            # Configuration of the cluster "{Cluster}", imported from {Comment(Source)}. Install the same file on every node as /etc/membership/membership.yaml.
+            # Configuration of the cluster "{Cluster}", imported from {EscapeComment(Source)}. Install the same file on every node as /etc/membership/membership.yaml.
             # Check it with: mbr config check FILE
             cluster: "{Cluster}"
 
-            # The cluster key, relative to this file. The daemon requires mode 0600. The key is new: {OldKey}.
+            # The cluster key, relative to this file. The daemon requires mode 0600. The key is new: {NewKeyReason}.
             key_file: "{Cluster}.key"
 
 
             """);
         AppendOrigins(text, "", TimingOrigins);
-        text.Append("timing: ").Append(Timing()).Append('\n');
+        text.Append("timing: ").Append(FormatTiming()).Append('\n');
         if (LinkPolicy is not null)
             text.Append("link_policy: ").Append(LinkPolicy).Append('\n');
         if (LinkPriorities.Count > 0)
@@ -92,19 +92,19 @@ internal sealed record ImportedConfiguration
         AppendOrigins(text, "", QuorumOrigins);
         text.Append("quorum: { ").AppendJoin(", ", Quorum.Select(static item => $"{item.Key}: {item.Value}")).Append(" }\n");
         if (FencingDelay is { } delay)
-            text.Append("fencing: { delay: ").Append(PowerTimes.Text(delay)).Append(" }\n");
+            text.Append("fencing: { delay: ").Append(FenceTimeouts.Format(delay)).Append(" }\n");
         text.Append("nodes:\n");
         foreach (var node in Nodes)
         {
             AppendOrigins(text, "  ", node.Origins);
-            text.Append(CultureInfo.InvariantCulture, $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{Votes(node)}{Fence(node)} }}\n");
+            text.Append(CultureInfo.InvariantCulture, $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
-        foreach (var same in ImportNote.Ordered(notes).GroupBy(static note => note.Kind))
+        foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))
         {
-            text.Append(CultureInfo.InvariantCulture, $"\n# {Heading(same.Key)}\n");
-            foreach (var note in same)
-                text.Append(CultureInfo.InvariantCulture, $"# {(note.File.Length == 0 ? "line" : Comment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {Comment(note.Text)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"\n# {Heading(group.Key)}\n");
+            foreach (var note in group)
+                text.Append(CultureInfo.InvariantCulture, $"# {(note.File.Length == 0 ? "line" : EscapeComment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {EscapeComment(note.Text)}\n");
         }
         return text.ToString();
     }
@@ -128,7 +128,7 @@ internal sealed record ImportedConfiguration
     {
         NoteKind.Decision => "Action needed:",
         NoteKind.Difference => "Changed behavior:",
-        _ => $"Lines of {Comment(Source.StartsWith("a ", StringComparison.Ordinal) ? Source[2..] : Source)} that have no equivalent:",
+        _ => $"Lines of {EscapeComment(Source.StartsWith("a ", StringComparison.Ordinal) ? Source[2..] : Source)} that have no equivalent:",
     };
 
     private void AppendResources(StringBuilder text)
@@ -137,13 +137,13 @@ internal sealed record ImportedConfiguration
             return;
         text.Append('\n');
         foreach (var remark in Remarks)
-            text.Append("# ").Append(Comment(remark)).Append('\n');
+            text.Append("# ").Append(EscapeComment(remark)).Append('\n');
         text.Append("resources:\n");
         foreach (var resource in Resources)
         {
             AppendOrigins(text, "  ", resource.Origins);
             text.Append("  - { name: ").Append(Quote(resource.Name)).Append(", type: ").Append(resource.Type);
-            foreach (var (key, value) in resource.Words)
+            foreach (var (key, value) in resource.Settings)
                 text.Append(", ").Append(key).Append(": ").Append(value);
             text.Append(" }\n");
         }
@@ -152,19 +152,19 @@ internal sealed record ImportedConfiguration
     private static void AppendOrigins(StringBuilder text, string indent, IReadOnlyList<OriginalLine> origins)
     {
         foreach (var origin in origins)
-            text.Append(CultureInfo.InvariantCulture, $"{indent}# {Comment(Path.GetFileName(origin.File))} {origin.Number}: {Comment(origin.Text)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"{indent}# {EscapeComment(Path.GetFileName(origin.File))} {origin.Number}: {EscapeComment(origin.Text)}\n");
     }
 
-    private static string Comment(string text) => Escape.ForTerminal(text);
+    private static string EscapeComment(string text) => Escape.ForTerminal(text);
 
-    private string Timing()
+    private string FormatTiming()
     {
         if (TokenMs is not { } token)
             return "lan";
         return ConsensusMs is { } consensus ? $"{{ token: {token}ms, consensus: {consensus}ms }}" : $"{{ token: {token}ms }}";
     }
 
-    private static string Fence(ImportedNode node) => node.Fence.Count == 0 ? "" : $", fence: [{string.Join(", ", node.Fence.Select(static level => level is [var only] ? only.Text : $"[{string.Join(", ", level.Select(static device => device.Text))}]"))}]";
+    private static string FormatFence(ImportedNode node) => node.Fence.Count == 0 ? "" : $", fence: [{string.Join(", ", node.Fence.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
 
-    private static string Votes(ImportedNode node) => node.Votes == 1 ? "" : $", votes: {node.Votes}";
+    private static string FormatVotes(ImportedNode node) => node.Votes == 1 ? "" : $", votes: {node.Votes}";
 }

@@ -6,11 +6,11 @@ namespace Membership.Cli.Import;
 internal sealed record ImportedResource(string Name, string Type)
 {
     /// <summary>The resource's settings as keys and YAML-formatted values, in output order.</summary>
-    public IReadOnlyList<(string Key, string Value)> Words { get; init; } = [];
+    public IReadOnlyList<(string Key, string Value)> Settings { get; init; } = [];
 
     /// <summary>The source lines from which the resource was derived.</summary>
     public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
 
     /// <summary>Returns a copy of the resource with the given settings appended.</summary>
-    public ImportedResource With(params (string Key, string Value)[] words) => this with { Words = [.. Words, .. words] };
+    public ImportedResource With(params (string Key, string Value)[] settings) => this with { Settings = [.. Settings, .. settings] };
 }

@@ -10,23 +10,23 @@ namespace Membership.Cli.Import;
 internal static class InstalledAgents
 {
     private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
-    private static readonly XmlReaderSettings Plain =
+    private static readonly TimeSpan MetadataTimeout = TimeSpan.FromSeconds(10);
+    private static readonly XmlReaderSettings SafeXmlSettings =
         new() { Async = true, DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = 1024 * 1024 };
 
     /// <summary>Returns the parameter names of each known agent that is installed and prints metadata. Parameters of all other agents are imported without validation.</summary>
-    public static async Task<IReadOnlyDictionary<string, IReadOnlySet<string>>> AskAsync(
-        IEnumerable<string> agents, ThisMachine machine, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyDictionary<string, IReadOnlySet<string>>> QueryParametersAsync(
+        IEnumerable<string> agents, LocalHost machine, TimeProvider time, CancellationToken cancellationToken)
     {
-        var answers = new Dictionary<string, IReadOnlySet<string>>(StringComparer.Ordinal);
-        foreach (var agent in agents.Distinct().Where(FenceAgents.Names.Contains))
+        var parametersByAgent = new Dictionary<string, IReadOnlySet<string>>(StringComparer.Ordinal);
+        foreach (var agent in agents.Distinct().Where(FenceAgents.PowerAgentNames.Contains))
             if (Folders.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(machine.HasFile) is { } program
-                && await AskAsync(program, time, cancellationToken) is { Count: > 0 } parameters)
-                answers[agent] = parameters;
-        return answers;
+                && await QueryParametersAsync(program, time, cancellationToken) is { Count: > 0 } parameters)
+                parametersByAgent[agent] = parameters;
+        return parametersByAgent;
     }
 
-    private static async Task<HashSet<string>?> AskAsync(string program, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task<HashSet<string>?> QueryParametersAsync(string program, TimeProvider time, CancellationToken cancellationToken)
     {
         using var process = new Process();
         process.StartInfo = new ProcessStartInfo(program, ["-o", "metadata"])
@@ -47,8 +47,8 @@ internal static class InstalledAgents
         {
             process.StandardInput.Close();
             process.BeginErrorReadLine();
-            using var reader = XmlReader.Create(process.StandardOutput, Plain);
-            var metadata = await XElement.LoadAsync(reader, LoadOptions.None, cancellationToken).WaitAsync(Limit, time, cancellationToken);
+            using var reader = XmlReader.Create(process.StandardOutput, SafeXmlSettings);
+            var metadata = await XElement.LoadAsync(reader, LoadOptions.None, cancellationToken).WaitAsync(MetadataTimeout, time, cancellationToken);
             return [.. metadata.Descendants("parameter").Attributes("name").Select(static name => name.Value)];
         }
         catch (Exception error) when (error is XmlException or TimeoutException)

@@ -9,13 +9,13 @@ internal static partial class Placeholder
     /// <param name="lines">The source lines, with comments removed.</param>
     public static IReadOnlyList<ImportNote> Find(IEnumerable<OriginalLine> lines) =>
     [
-        .. lines.Select(static line => (Line: line, Gap: Gap().Match(line.Text))).Where(static each => each.Gap.Success)
+        .. lines.Select(static line => (Line: line, Gap: TemplateExpression().Match(line.Text))).Where(static each => each.Gap.Success)
             .Select(static each => ImportNote.At(each.Line, NoteKind.Mistake, $"{each.Gap.Value} is a template placeholder; import the file deployed on the node, or replace the placeholder with its value")),
     ];
 
     /// <summary>Returns whether a value is masked or a placeholder rather than the real value that the device expects.</summary>
     /// <param name="isSecret">Whether the value is a secret. If so, substitutes used in reports and guides, such as "redacted", are also detected.</param>
-    public static bool StandsForValue(string value, bool isSecret) => Mask().IsMatch(value) || (isSecret && SecretMask().IsMatch(value));
+    public static bool IsMaskedOrPlaceholder(string value, bool isSecret) => Mask().IsMatch(value) || (isSecret && SecretMask().IsMatch(value));
 
     // cibsecret replaces secrets in the CIB with lrm://. Typographic quotes indicate text pasted from a web page and do not work as quotes.
     [GeneratedRegex(@"^(\*+|[\u2022\u25cf]+|\.\.\.|\u2026|lrm://|<[\w -]+>|\$\{\w+\}|\$[A-Z_]+|\$\(.*\)|\{\{.*|\{%.*|<%.*|[\u201c\u201e\u2018].*)$|\*{4}")]
@@ -26,5 +26,5 @@ internal static partial class Placeholder
     private static partial Regex SecretMask();
 
     [GeneratedRegex(@"\{\{.*?\}\}|\{%.*?%\}|<%.*?%>")]
-    private static partial Regex Gap();
+    private static partial Regex TemplateExpression();
 }

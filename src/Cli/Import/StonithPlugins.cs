@@ -6,7 +6,7 @@ namespace Membership.Cli.Import;
 internal static class StonithPlugins
 {
     /// <summary>The replacement agent for each plug-in, and the plug-in's parameter names in the order they appear on an ha.cf line.</summary>
-    private static readonly Dictionary<string, (string Agent, string Names)> Replaced = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, (string Agent, string Names)> Replacements = new(StringComparer.Ordinal)
     {
         ["external/ipmi"] = ("fence_ipmilan", "hostname ipaddr userid passwd interface"),
         ["ipmilan"] = ("fence_ipmilan", "hostname ipaddr port auth priv login password"),
@@ -20,7 +20,7 @@ internal static class StonithPlugins
     };
 
     /// <summary>The plug-ins that do not power off a node, each with an explanation of what it does instead.</summary>
-    private static readonly Dictionary<string, string> Others = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> NonPowerPlugins = new(StringComparer.Ordinal)
     {
         ["meatware"] = "it waits for an operator's confirmation, like mbr node confirm-down",
         ["ssh"] = "it relies on the failed node to shut itself down, which cannot be verified",
@@ -33,19 +33,19 @@ internal static class StonithPlugins
     };
 
     /// <summary>Explains what a plug-in or agent does instead of powering off a node. Returns null if it does power off nodes or is unknown.</summary>
-    public static string? DoesInstead(string type) => Others.GetValueOrDefault(type) ?? FenceAgents.DoesInstead(type);
+    public static string? DescribeNonPowerBehavior(string type) => NonPowerPlugins.GetValueOrDefault(type) ?? FenceAgents.DescribeLimitation(type);
 
     /// <summary>Returns the fence agent to use for a plug-in or agent, or null if it is not known to power off nodes.</summary>
-    public static string? AgentOf(string type) =>
-        Replaced.TryGetValue(type, out var twin) ? twin.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
+    public static string? FindAgent(string type) =>
+        Replacements.TryGetValue(type, out var replacement) ? replacement.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
 
     /// <summary>Returns whether the type is a STONITH plug-in that has a replacement fence agent.</summary>
-    public static bool IsReplaced(string type) => Replaced.ContainsKey(type);
+    public static bool HasReplacement(string type) => Replacements.ContainsKey(type);
 
     /// <summary>Assigns parameter names to the positional values of an ha.cf line. The last parameter takes the rest of the line.</summary>
-    public static ForeignSettings Named(OriginalLine origin, string type, IReadOnlyList<string> values)
+    public static ForeignSettings NamePositionalValues(OriginalLine origin, string type, IReadOnlyList<string> values)
     {
-        var names = Replaced[type].Names.Split(' ');
+        var names = Replacements[type].Names.Split(' ');
         string ValueAt(int index) => index == names.Length - 1 ? string.Join(' ', values.Skip(index)) : values[index];
         return new ForeignSettings(names.Take(values.Count).Select((name, index) => new ForeignSetting(origin, name, ValueAt(index))));
     }
@@ -53,7 +53,7 @@ internal static class StonithPlugins
     /// <summary>Consumes the plug-in parameters that have an equivalent and returns them under the fence agent's parameter names.</summary>
     public static List<(string Key, string Value)> TakeParameters(ForeignSettings settings, Action<NoteKind, string> report)
     {
-        string? Known(string name, params string[] values) =>
+        string? TakeIfOneOf(string name, params string[] values) =>
             settings.TakeAll(each => each.Name == name && values.Contains(each.Value.ToLowerInvariant())) is [var first, ..]
                 ? first.Value.ToLowerInvariant()
                 : null;
@@ -63,16 +63,16 @@ internal static class StonithPlugins
                 "with passwd_method, passwd may not contain the actual password; put the password in passwd and remove passwd_method");
         if (settings.Take("outlet_config") is not (null or "none"))
             report(NoteKind.Mistake, "outlet_config is not supported; replace it with pcmk_host_map=\"NODE:OUTLET;NODE:OUTLET\"");
-        var privilege = Known("priv", "callback", "user", "operator", "admin", "administrator");
+        var privilege = TakeIfOneOf("priv", "callback", "user", "operator", "admin", "administrator");
         (string Key, string? Value)[] parameters =
         [
             ("ip", settings.Take("ipaddr", "pduip", "ilo_hostname")),
             ("ipport", settings.Take("port")),
-            ("auth", Known("auth", "md5", "none", "straight")?.Replace("straight", "password", StringComparison.Ordinal)),
+            ("auth", TakeIfOneOf("auth", "md5", "none", "straight")?.Replace("straight", "password", StringComparison.Ordinal)),
             ("privlvl", privilege == "admin" ? "administrator" : privilege),
             ("username", settings.Take("userid", "login", "ilo_user")),
             ("community", settings.Take("community")),
-            ("lanplus", Known("interface", "lan", "lanplus") == "lanplus" ? "1" : null),
+            ("lanplus", TakeIfOneOf("interface", "lan", "lanplus") == "lanplus" ? "1" : null),
         ];
         if (parameters[0].Value is null)
             report(NoteKind.Mistake, "the address of the device is missing; add it");

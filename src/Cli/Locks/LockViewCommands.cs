@@ -10,32 +10,32 @@ namespace Membership.Cli.Locks;
 internal static class LockViewCommands
 {
     /// <summary>Builds <c>lock list</c>.</summary>
-    public static Command List(CliHost host)
+    public static Command CreateListCommand(CliHost host)
     {
-        var name = LockWords.NameArgument("Show only this lock (default: all locks).", ArgumentArity.ZeroOrOne);
-        return View(host, new Command("list", "List locks with their holders and waiters. If a name is given, exits 4 when that lock has neither.") { name }, parse => parse.GetValue(name), DrawList);
+        var name = LockFormatter.CreateNameArgument("Show only this lock (default: all locks).", ArgumentArity.ZeroOrOne);
+        return WithLockTable(host, new Command("list", "List locks with their holders and waiters. If a name is given, exits 4 when that lock has neither.") { name }, parse => parse.GetValue(name), DrawList);
     }
 
     /// <summary>Builds <c>lock show</c>.</summary>
-    public static Command Show(CliHost host)
+    public static Command CreateShowCommand(CliHost host)
     {
-        var name = LockWords.NameArgument("The name of the lock.");
-        return View(host, new Command("show", "Show the holders, waiters and value of one lock. Exits 4 if the lock is not in use.") { name }, parse => parse.GetRequiredValue(name), DrawOne);
+        var name = LockFormatter.CreateNameArgument("The name of the lock.");
+        return WithLockTable(host, new Command("show", "Show the holders, waiters and value of one lock. Exits 4 if the lock is not in use.") { name }, parse => parse.GetRequiredValue(name), DrawDetails);
     }
 
     /// <summary>Builds <c>lock waits</c>.</summary>
-    public static Command Waits(CliHost host) => View(host, new Command("waits", "Show which clients are waiting for each lock, and which clients hold it."), static _ => null, DrawWaits, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => Wants(holder)));
+    public static Command CreateWaitsCommand(CliHost host) => WithLockTable(host, new Command("waits", "Show which clients are waiting for each lock, and which clients hold it."), static _ => null, DrawWaits, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => IsConverting(holder)));
 
-    private static Command View(CliHost host, Command command, Func<ParseResult, string?> nameOf, Func<IReadOnlyList<LockStatus>, Dictionary<uint, string>, Table> draw, Func<LockStatus, bool>? isShown = null) =>
+    private static Command WithLockTable(CliHost host, Command command, Func<ParseResult, string?> getLockName, Func<IReadOnlyList<LockStatus>, Dictionary<uint, string>, Table> draw, Func<LockStatus, bool>? isShown = null) =>
         command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var asked = nameOf(parse);
+            var lockName = getLockName(parse);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var list = await context.WithinTimeoutAsync("reading the locks", token => daemon.Locks.ListAsync(asked, token), cancellationToken);
-            var names = await GroupCommands.NamesAsync(context, daemon, cancellationToken);
+            var list = await context.WithinTimeoutAsync("reading the locks", token => daemon.Locks.ListAsync(lockName, token), cancellationToken);
+            var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
             var locks = list.Locks.Where(isShown ?? (static _ => true)).ToList();
-            context.Answer(json => Write(json, list, locks, names), () => Explain(draw(locks, names).ToScreen(host.Terminal), list, names, host.Terminal));
-            return asked is not null && locks.Count == 0 ? ExitCode.NotFound : ExitCode.Ok;
+            context.WriteResult(json => Write(json, list, locks, names), () => AddWarnings(draw(locks, names).ToScreen(host.Terminal), list, names, host.Terminal));
+            return lockName is not null && locks.Count == 0 ? ExitCode.NotFound : ExitCode.Ok;
         });
 
     private static Table DrawList(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
@@ -44,33 +44,33 @@ internal static class LockViewCommands
         foreach (var each in locks)
         {
             var token = each.Holders.Count > 0 ? each.Holders.Max(static holder => holder.Token) : 0;
-            table.Row(
-                new Span(each.Name), new Span(each.Holders.Count > 0 ? LockWords.Mode(each.Holders[0]) : "-"),
-                new Span(each.Holders.Count > 0 ? string.Join(", ", each.Holders.Select(holder => LockWords.Node(holder, names))) : "-"),
+            table.AddRow(
+                new Span(each.Name), new Span(each.Holders.Count > 0 ? LockFormatter.FormatMode(each.Holders[0]) : "-"),
+                new Span(each.Holders.Count > 0 ? string.Join(", ", each.Holders.Select(holder => LockFormatter.FormatNode(holder, names))) : "-"),
                 new Span(token > 0 ? token.ToString(CultureInfo.InvariantCulture) : "-"), new Span(each.Waiting.Count.ToString(CultureInfo.InvariantCulture)));
         }
 
         return table;
     }
 
-    private static Table DrawOne(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
+    private static Table DrawDetails(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
     {
         var table = new Table("PROGRAM", "MODE", "STATE", "TOKEN", "VALUE");
         foreach (var each in locks)
         {
-            foreach (var place in each.Holders)
+            foreach (var entry in each.Holders)
             {
-                var state = place.Lost ? "lost" : Wants(place) ? $"held, converting to {LockWords.Word(place.Wants)}" : place.Keeps ? "held, released on request" : "held";
-                table.Row(
-                    new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)), new Span(state), new Span(place.Token > 0 ? place.Token.ToString(CultureInfo.InvariantCulture) : "-"),
-                    new Span(place == each.Holders[0] ? ValueOf(each) : ""));
+                var state = entry.Lost ? "lost" : IsConverting(entry) ? $"held, converting to {LockFormatter.GetModeName(entry.Wants)}" : entry.Keeps ? "held, released on request" : "held";
+                table.AddRow(
+                    new Span(LockFormatter.FormatClient(entry, names)), new Span(LockFormatter.FormatMode(entry)), new Span(state), new Span(entry.Token > 0 ? entry.Token.ToString(CultureInfo.InvariantCulture) : "-"),
+                    new Span(entry == each.Holders[0] ? FormatValue(each) : ""));
             }
 
-            foreach (var place in each.Waiting)
+            foreach (var entry in each.Waiting)
             {
-                table.Row(
-                    new Span(LockWords.Program(place, names)), new Span(LockWords.Mode(place)),
-                    new Span(place.Election ? "standby" : "waiting"), new Span("-"), new Span(""));
+                table.AddRow(
+                    new Span(LockFormatter.FormatClient(entry, names)), new Span(LockFormatter.FormatMode(entry)),
+                    new Span(entry.Election ? "standby" : "waiting"), new Span("-"), new Span(""));
             }
         }
 
@@ -82,34 +82,34 @@ internal static class LockViewCommands
         var table = new Table("PROGRAM", "WAITS FOR", "HELD BY");
         foreach (var each in locks)
         {
-            foreach (var place in each.Holders.Where(Wants).Concat(each.Waiting))
+            foreach (var entry in each.Holders.Where(IsConverting).Concat(each.Waiting))
             {
-                var holders = each.Holders.Where(holder => holder != place).Select(holder => $"{LockWords.Program(holder, names)}{(holder.Lost ? " (lost)" : "")}");
-                var wanted = place.Election ? $"{each.Name} (election)" : each.Name;
-                table.Row(new Span(LockWords.Program(place, names)), new Span(wanted),
-                    new Span(string.Join(", ", holders) is { Length: > 0 } has ? has : "-"));
+                var holders = each.Holders.Where(holder => holder != entry).Select(holder => $"{LockFormatter.FormatClient(holder, names)}{(holder.Lost ? " (lost)" : "")}");
+                var wanted = entry.Election ? $"{each.Name} (election)" : each.Name;
+                table.AddRow(new Span(LockFormatter.FormatClient(entry, names)), new Span(wanted),
+                    new Span(string.Join(", ", holders) is { Length: > 0 } holderText ? holderText : "-"));
             }
         }
 
         return table;
     }
 
-    private static bool Wants(LockPlace holder) => holder.Wants != LockMode.Unspecified;
+    private static bool IsConverting(LockPlace holder) => holder.Wants != LockMode.Unspecified;
 
     /// <summary>Formats the lock's value as text if it is printable UTF-8, otherwise in hexadecimal.</summary>
-    private static string ValueOf(LockStatus status)
+    private static string FormatValue(LockStatus status)
     {
         var text = status.Value.ToStringUtf8();
         var isText = !text.Any(static letter => char.IsControl(letter) || letter == '\uFFFD');
         return (isText ? text : Convert.ToHexStringLower(status.Value.Span)) + (status.InDoubt ? " (in doubt: a client that could have changed it was lost)" : "");
     }
 
-    private static Screen Explain(Screen screen, ListLocksResponse list, Dictionary<uint, string> names, Terminal terminal)
+    private static Screen AddWarnings(Screen screen, ListLocksResponse list, Dictionary<uint, string> names, Terminal terminal)
     {
-        var bar = Symbols.Of(terminal).Bar;
-        if (!list.Quorate) screen.Line(new Span($" {bar} this node cannot grant locks: {LockWords.Standstill(list, names)}. The table shows the last known state.", Tone.Warning));
-        foreach (var circle in Client.LockWaits.Circles(list.Locks)) screen.Line(new Span($" {bar} {LockWords.Circle(circle, names)}", Tone.Warning));
-        if (list.Quorate && !list.Clear) screen.Line(new Span($" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.", Tone.Warning));
+        var bar = Symbols.ForTerminal(terminal).Bar;
+        if (!list.Quorate) screen.AddLine(new Span($" {bar} this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}. The table shows the last known state.", TextStyle.Warning));
+        foreach (var cycle in Client.WaitForGraph.FindCycles(list.Locks)) screen.AddLine(new Span($" {bar} {LockFormatter.DescribeDeadlock(cycle, names)}", TextStyle.Warning));
+        if (list.Quorate && !list.Clear) screen.AddLine(new Span($" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.", TextStyle.Warning));
         return screen;
     }
 
@@ -118,32 +118,32 @@ internal static class LockViewCommands
         json.WriteObjects("locks", locks, each =>
         {
             json.WriteString("name", each.Name);
-            json.WriteObjects("holders", each.Holders, place => Write(json, place, names));
-            json.WriteObjects("waiting", each.Waiting, place => Write(json, place, names));
+            json.WriteObjects("holders", each.Holders, entry => Write(json, entry, names));
+            json.WriteObjects("waiting", each.Waiting, entry => Write(json, entry, names));
             json.WriteBase64String("value", each.Value.Span);
             json.WriteBoolean("in_doubt", each.InDoubt);
         });
-        json.WriteObjects("circles", Client.LockWaits.Circles(list.Locks), circle => json.WriteObjects("waits", circle, wait =>
+        json.WriteObjects("circles", Client.WaitForGraph.FindCycles(list.Locks), cycle => json.WriteObjects("waits", cycle, wait =>
         {
-            json.WriteString("node", names.GetValueOrDefault(wait.Program.Node, $"#{wait.Program.Node}"));
-            json.WriteNumber("session", wait.Program.Session);
+            json.WriteString("node", names.GetValueOrDefault(wait.Waiter.Node, $"#{wait.Waiter.Node}"));
+            json.WriteNumber("session", wait.Waiter.Session);
             json.WriteString("name", wait.Name);
         }));
         json.WriteBoolean("quorate", list.Quorate);
         json.WriteBoolean("clear", list.Clear);
     }
 
-    private static void Write(Utf8JsonWriter json, LockPlace place, Dictionary<uint, string> names)
+    private static void Write(Utf8JsonWriter json, LockPlace entry, Dictionary<uint, string> names)
     {
-        json.WriteString("node", names.GetValueOrDefault(place.Node, $"#{place.Node}"));
-        json.WriteNumber("session", place.Session);
-        json.WriteString("mode", LockWords.Word(place.Mode));
-        if (Wants(place)) json.WriteString("wants", LockWords.Word(place.Wants));
-        json.WriteNumber("token", place.Token);
-        json.WriteString("token_text", place.Token.ToString(CultureInfo.InvariantCulture));   // jq and JavaScript round large numbers, so also write the token as a string.
-        json.WriteNumber("slots", place.Slots);
-        json.WriteBoolean("keeps", place.Keeps);
-        json.WriteBoolean("lost", place.Lost);
-        if (place.HasElection) json.WriteBoolean("election", place.Election);
+        json.WriteString("node", names.GetValueOrDefault(entry.Node, $"#{entry.Node}"));
+        json.WriteNumber("session", entry.Session);
+        json.WriteString("mode", LockFormatter.GetModeName(entry.Mode));
+        if (IsConverting(entry)) json.WriteString("wants", LockFormatter.GetModeName(entry.Wants));
+        json.WriteNumber("token", entry.Token);
+        json.WriteString("token_text", entry.Token.ToString(CultureInfo.InvariantCulture));   // jq and JavaScript round large numbers, so also write the token as a string.
+        json.WriteNumber("slots", entry.Slots);
+        json.WriteBoolean("keeps", entry.Keeps);
+        json.WriteBoolean("lost", entry.Lost);
+        if (entry.HasElection) json.WriteBoolean("election", entry.Election);
     }
 }

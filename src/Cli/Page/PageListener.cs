@@ -24,8 +24,8 @@ internal sealed class PageListener : IDisposable
     /// <summary>The address and port in the form used by the <c>Host</c> header.</summary>
     public string Authority { get; }
 
-    /// <summary>Serves requests until cancelled. An exception from <paramref name="answer"/> stops the server and is rethrown.</summary>
-    public async Task RunAsync(Func<PageRequest, PageResponse, CancellationToken, Task> answer, CancellationToken cancellationToken)
+    /// <summary>Serves requests until cancelled. An exception from <paramref name="handler"/> stops the server and is rethrown.</summary>
+    public async Task RunAsync(Func<PageRequest, PageResponse, CancellationToken, Task> handler, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         List<Task> connections = [];
@@ -34,7 +34,7 @@ internal sealed class PageListener : IDisposable
             while (await AcceptAsync(stop.Token) is { } socket)
             {
                 connections.RemoveAll(static connection => connection.IsCompletedSuccessfully);
-                if (connections.Count < PageLimits.ConnectionsMax) connections.Add(ServeAsync(socket, answer, stop));
+                if (connections.Count < PageLimits.ConnectionsMax) connections.Add(ServeAsync(socket, handler, stop));
                 else socket.Dispose();
             }
         }
@@ -67,7 +67,7 @@ internal sealed class PageListener : IDisposable
     }
 
     private static async Task ServeAsync(
-        Socket socket, Func<PageRequest, PageResponse, CancellationToken, Task> answer, CancellationTokenSource stop)
+        Socket socket, Func<PageRequest, PageResponse, CancellationToken, Task> handler, CancellationTokenSource stop)
     {
         using var owned = socket;
         try
@@ -76,10 +76,10 @@ internal sealed class PageListener : IDisposable
             await using var stream = new NetworkStream(socket);
             var response = new PageResponse(stream);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
-            deadline.CancelAfter(PageLimits.HeadersWithin);
+            deadline.CancelAfter(PageLimits.HeadersTimeout);
             try
             {
-                await answer(await PageRequest.ReadAsync(new BufferedStream(stream), deadline.Token), response, stop.Token);
+                await handler(await PageRequest.ReadAsync(new BufferedStream(stream), deadline.Token), response, stop.Token);
             }
             catch (RefusedRequestException refused)
             {
@@ -89,7 +89,7 @@ internal sealed class PageListener : IDisposable
                 await stream.ReadAtLeastAsync(new byte[DiscardedBytesMax], DiscardedBytesMax, throwOnEndOfStream: false, deadline.Token);
             }
         }
-        catch (Exception gone) when (gone is IOException or SocketException or OperationCanceledException)
+        catch (Exception error) when (error is IOException or SocketException or OperationCanceledException)
         {
             // The client disconnected or was too slow, or the command is ending.
         }

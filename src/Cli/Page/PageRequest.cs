@@ -20,7 +20,7 @@ internal sealed record PageRequest(
     string Method, string Path, IReadOnlyList<(string Name, string Value)> Query, IReadOnlyDictionary<string, string> Headers)
 {
     /// <summary>Returns the value of the first query parameter with this name, or null.</summary>
-    public string? Parameter(string name) => Query.FirstOrDefault(each => each.Name == name).Value;
+    public string? GetParameter(string name) => Query.FirstOrDefault(each => each.Name == name).Value;
 
     /// <summary>Reads the request line and the headers, buffering no more than the limits allow.</summary>
     /// <exception cref="RefusedRequestException">The request is malformed, too large or has a body.</exception>

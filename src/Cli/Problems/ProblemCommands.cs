@@ -6,7 +6,7 @@ namespace Membership.Cli.Problems;
 /// <summary><c>mbr problem</c>: lists the cluster's problems and lets an operator hide known ones temporarily.</summary>
 internal static class ProblemCommands
 {
-    private static readonly TimeSpan HiddenMax = TimeSpan.FromDays(30);
+    private static readonly TimeSpan HideDurationMax = TimeSpan.FromDays(30);
 
     /// <summary>Builds <c>problem list</c>.</summary>
     public static Command List(CliHost host) =>
@@ -14,11 +14,11 @@ internal static class ProblemCommands
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            var problems = ProblemList.Of(status);
-            context.Answer(
+            var problems = ProblemList.FromStatus(status);
+            context.WriteResult(
                 json =>
                 {
-                    json.WriteObjects("problems", problems.All, problem => ProblemText.WriteFields(json, problem));
+                    json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
                     json.WriteString("next_failure", status.NextFailure);
                 },
                 () => Draw(problems, status, host));
@@ -28,29 +28,29 @@ internal static class ProblemCommands
     /// <summary>Builds <c>problem hide</c>.</summary>
     public static Command Hide(CliHost host)
     {
-        var id = Id();
-        var time = new Option<string>("--for") { Description = "How long to hide the problem (0: stop hiding it).", HelpName = "DURATION", DefaultValueFactory = static _ => "8h" };
-        return new Command("hide", "Hide a known problem temporarily on all nodes, so that status and checks report only new ones. It remains visible as one dimmed line.") { id, time }.WithDaemon(host, (context, parse, cancellationToken) =>
-            SayAsync(context, parse.GetRequiredValue(id), Values.Duration(parse, time, TimeSpan.Zero, HiddenMax), cancellationToken));
+        var id = CreateIdArgument();
+        var duration = new Option<string>("--for") { Description = "How long to hide the problem (0: stop hiding it).", HelpName = "DURATION", DefaultValueFactory = static _ => "8h" };
+        return new Command("hide", "Hide a known problem temporarily on all nodes, so that status and checks report only new ones. It remains visible as one dimmed line.") { id, duration }.WithDaemon(host, (context, parse, cancellationToken) =>
+            SetHiddenAsync(context, parse.GetRequiredValue(id), OptionValues.ParseDuration(parse, duration, TimeSpan.Zero, HideDurationMax), cancellationToken));
     }
 
     /// <summary>Builds <c>problem show</c>.</summary>
     public static Command Show(CliHost host)
     {
-        var id = Id();
+        var id = CreateIdArgument();
         return new Command("show", "Stop hiding a problem.") { id }.WithDaemon(host, (context, parse, cancellationToken) =>
-            SayAsync(context, parse.GetRequiredValue(id), TimeSpan.Zero, cancellationToken));
+            SetHiddenAsync(context, parse.GetRequiredValue(id), TimeSpan.Zero, cancellationToken));
     }
 
-    private static Argument<string> Id() => new("ID") { Description = "The problem ID from mbr problem list, for example node-lost:n3." };
+    private static Argument<string> CreateIdArgument() => new("ID") { Description = "The problem ID from mbr problem list, for example node-lost:n3." };
 
-    private static async Task<int> SayAsync(CommandContext context, string id, TimeSpan time, CancellationToken cancellationToken)
+    private static async Task<int> SetHiddenAsync(CommandContext context, string id, TimeSpan duration, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        var problem = await context.WithinTimeoutAsync("hiding or unhiding the problem", token => daemon.Problems.SayAsync(id, time, token), cancellationToken);
-        var until = new ProblemText(context.Host.Time.GetLocalNow()).Until(problem);
-        context.Answer(
-            json => ProblemText.WriteFields(json, problem),
+        var problem = await context.WithinTimeoutAsync("hiding or unhiding the problem", token => daemon.Problems.SetHiddenAsync(id, duration, token), cancellationToken);
+        var until = new ProblemFormatter(context.Host.Time.GetLocalNow()).FormatHiddenUntil(problem);
+        context.WriteResult(
+            json => ProblemFormatter.WriteFields(json, problem),
             problem.HiddenMs > 0 ? $"{problem.Id} is hidden until {until} (undo with mbr problem show {problem.Id})" : $"{problem.Id} is not hidden");
         return ExitCode.Ok;
     }
@@ -58,9 +58,9 @@ internal static class ProblemCommands
     private static Screen Draw(ProblemList problems, GetStatusResponse status, CliHost host)
     {
         var screen = new Screen(host.Terminal);
-        if (!problems.Felt.Any()) screen.Line(new Span($" {Symbols.Of(host.Terminal).Dot} "), new Span("no problems", Tone.Good), new Span(problems.All.Count > 0 ? " except hidden ones" : ""));
-        new ProblemText(host.Time.GetLocalNow()).AddTo(screen, problems, hasIds: true);
-        if (status.NextFailure.Length > 0) screen.Line(new Span($"   {status.NextFailure}"));
+        if (!problems.Visible.Any()) screen.AddLine(new Span($" {Symbols.ForTerminal(host.Terminal).Dot} "), new Span("no problems", TextStyle.Good), new Span(problems.All.Count > 0 ? " except hidden ones" : ""));
+        new ProblemFormatter(host.Time.GetLocalNow()).AddTo(screen, problems, showIds: true);
+        if (status.NextFailure.Length > 0) screen.AddLine(new Span($"   {status.NextFailure}"));
         return screen;
     }
 }

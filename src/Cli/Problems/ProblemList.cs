@@ -11,23 +11,23 @@ internal sealed class ProblemList
     public IReadOnlyList<Problem> All { get; }
 
     /// <summary>The problems that are not hidden.</summary>
-    public IEnumerable<Problem> Felt => All.Where(static problem => problem.HiddenMs == 0);
+    public IEnumerable<Problem> Visible => All.Where(static problem => problem.HiddenMs == 0);
 
     /// <summary>The problems that an operator has hidden temporarily.</summary>
     public IEnumerable<Problem> Hidden => All.Where(static problem => problem.HiddenMs > 0);
 
     /// <summary>Returns the kind of a problem, which is the part of its ID before the first colon.</summary>
-    public static string KindOf(Problem problem) => problem.Id.Split(':')[0];
+    public static string GetKind(Problem problem) => problem.Id.Split(':')[0];
 
     /// <summary>Extracts the problem list from a status response.</summary>
-    public static ProblemList Of(GetStatusResponse status) => new(IsOlder(status) ? [.. OlderAnswer.Problems(status)] : status.Problems);
+    public static ProblemList FromStatus(GetStatusResponse status) => new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
 
     /// <summary>Returns the problems of one resource. It also filters by kind, because a node or the cluster may have the same name.</summary>
-    public ProblemList AboutService(string name) => new([.. All.Where(problem => problem.About == name && KindOf(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself"))]);
+    public ProblemList ForResource(string name) => new([.. All.Where(problem => problem.About == name && GetKind(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself"))]);
 
     /// <summary>Returns the list without the problems of the given kind.</summary>
-    public ProblemList Without(string kind) => new([.. All.Where(problem => KindOf(problem) != kind)]);
+    public ProblemList Without(string kind) => new([.. All.Where(problem => GetKind(problem) != kind)]);
 
     // A daemon that supports the problem list always reports either a problem or the impact of the next failure.
-    private static bool IsOlder(GetStatusResponse status) => status.Problems.Count == 0 && status.NextFailure.Length == 0;
+    private static bool IsFromLegacyDaemon(GetStatusResponse status) => status.Problems.Count == 0 && status.NextFailure.Length == 0;
 }

@@ -9,7 +9,7 @@ namespace Membership.Cli.Resources;
 internal sealed record ResourceGoal(Func<ResourceStatus, bool> IsReached, uint Node = 0)
 {
     /// <summary>The resource is running on the node that the cluster chose, or is stopped if it should not run.</summary>
-    public static ResourceGoal AsDecided { get; } = new(Settling.HasArrived);
+    public static ResourceGoal AsPlacedByCluster { get; } = new(ResourceProgress.HasReachedTarget);
 
     /// <summary>The resource is running on any node.</summary>
     public static ResourceGoal Running { get; } = new(static resource => resource.State is ResourceState.Running);
@@ -18,5 +18,5 @@ internal sealed record ResourceGoal(Func<ResourceStatus, bool> IsReached, uint N
     public static ResourceGoal Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
 
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
-    public static ResourceGoal On(uint node) => new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
+    public static ResourceGoal RunningOn(uint node) => new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
 }

@@ -14,21 +14,21 @@ internal static class ResourceReader
         {
             return await context.WithinTimeoutAsync("reading the resources", daemon.Resources.ListAsync, cancellationToken);
         }
-        catch (CliException older) when (older.Entry == ErrorCatalogue.NotOffered)
+        catch (CliException unsupported) when (unsupported.Entry == ErrorCatalogue.Unsupported)
         {
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            throw new CliException(ErrorCatalogue.NoResources, older, ("node", status.NodeName), ("version", status.Version));
+            throw new CliException(ErrorCatalogue.ResourcesUnsupported, unsupported, ("node", status.NodeName), ("version", status.Version));
         }
     }
 
     /// <summary>Reads the resource table, or returns an empty one if the daemon does not support resources. For screens that also show other information.</summary>
-    public static async Task<ResourceTable> ReadOrNoneAsync(MembershipClient daemon, CancellationToken cancellationToken)
+    public static async Task<ResourceTable> ReadOrEmptyAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
         {
             return await daemon.Resources.ListAsync(cancellationToken);
         }
-        catch (MembershipException older) when (older.Reason is MembershipReason.Unsupported)
+        catch (MembershipException unsupported) when (unsupported.Reason is MembershipReason.Unsupported)
         {
             return new ResourceTable();
         }
@@ -37,13 +37,13 @@ internal static class ResourceReader
     /// <summary>Finds a resource by name. Throws MB1016 if there is no such resource.</summary>
     public static ResourceStatus Find(ResourceTable table, string name) =>
         table.Resources.FirstOrDefault(resource => resource.Name == name)
-        ?? throw new CliException(ErrorCatalogue.NoSuchResource, ("resource", name), ("names", Names(table.Resources.Select(static resource => resource.Name))));
+        ?? throw new CliException(ErrorCatalogue.NoSuchResource, ("resource", name), ("names", FormatNames(table.Resources.Select(static resource => resource.Name))));
 
     /// <summary>Finds a node by name or ID. Throws MB1013 if there is no such node.</summary>
-    public static ResourceNode FindNode(ResourceTable table, string asked) =>
-        table.Nodes.FirstOrDefault(node => node.Name == asked)
-        ?? table.Nodes.FirstOrDefault(node => node.Node.ToString(CultureInfo.InvariantCulture) == asked)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", asked), ("names", Names(table.Nodes.Select(static node => node.Name))));
+    public static ResourceNode FindNode(ResourceTable table, string nameOrId) =>
+        table.Nodes.FirstOrDefault(node => node.Name == nameOrId)
+        ?? table.Nodes.FirstOrDefault(node => node.Node.ToString(CultureInfo.InvariantCulture) == nameOrId)
+        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", FormatNames(table.Nodes.Select(static node => node.Name))));
 
-    private static string Names(IEnumerable<string> names) => string.Join(", ", names) is { Length: > 0 } all ? all : "none";
+    private static string FormatNames(IEnumerable<string> names) => string.Join(", ", names) is { Length: > 0 } all ? all : "none";
 }

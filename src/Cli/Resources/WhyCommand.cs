@@ -11,24 +11,24 @@ internal static class WhyCommand
     public static Command Create(CliHost host)
     {
         var name = new Argument<string>("RESOURCE") { Description = "The resource name in the configuration." };
-        var at = new Option<string?>("--at") { Description = $"Show where the resource ran at a past time and the events that led there: {Moment.Forms}.", HelpName = "TIME" };
-        var also = HistoryCommand.Also();
+        var at = new Option<string?>("--at") { Description = $"Show where the resource ran at a past time and the events that led there: {TimeArgument.Examples}.", HelpName = "TIME" };
+        var also = HistoryCommand.CreateAlsoOption();
         return new Command("why", "Explain a resource's placement: why each node was or was not chosen, and what would change that.") { name, at, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            if (Moment.Read(host, "--at", parse.GetValue(at)) is > 0 and var then)
-                return await new PastService(context, new HistoryReader(context, parse.GetRequiredValue(also))).TellAsync(parse.GetRequiredValue(name), then, cancellationToken) ? ExitCode.Ok : ExitCode.NotFound;
+            if (TimeArgument.Parse(host, "--at", parse.GetValue(at)) is > 0 and var pastTime)
+                return await new ResourceHistoryQuery(context, new HistoryReader(context, parse.GetRequiredValue(also))).PrintStateAtAsync(parse.GetRequiredValue(name), pastTime, cancellationToken) ? ExitCode.Ok : ExitCode.NotFound;
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
             var resource = ResourceReader.Find(table, parse.GetRequiredValue(name)).Name;
-            var why = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
-            var problems = ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)).AboutService(resource);
-            var text = new ResourceText(table);
-            context.Answer(
+            var explanation = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
+            var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);
+            var text = new ResourceFormatter(table);
+            context.WriteResult(
                 json =>
                 {
-                    text.WriteFields(json, why.Resource);
-                    json.WriteString("decision", why.Decision);
-                    json.WriteObjects("nodes", why.Nodes, node =>
+                    text.WriteFields(json, explanation.Resource);
+                    json.WriteString("decision", explanation.Decision);
+                    json.WriteObjects("nodes", explanation.Nodes, node =>
                     {
                         json.WriteNumber("id", node.Node);
                         json.WriteString("name", node.Name);
@@ -36,13 +36,13 @@ internal static class WhyCommand
                         json.WriteBoolean("possible", node.Possible);
                         json.WriteString("reason", node.Reason);
                     });
-                    json.WriteArray("changes", why.Changes, json.WriteStringValue);
-                    json.WriteObjects("problems", problems.All, problem => ProblemText.WriteFields(json, problem));
+                    json.WriteArray("changes", explanation.Changes, json.WriteStringValue);
+                    json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
                 },
                 () =>
                 {
-                    var screen = text.Draw(why, host.Terminal);
-                    new ProblemText(host.Time.GetLocalNow()).AddTo(screen, problems.Without("resource-down"));   // The decision already explains that.
+                    var screen = text.Draw(explanation, host.Terminal);
+                    new ProblemFormatter(host.Time.GetLocalNow()).AddTo(screen, problems.Without("resource-down"));   // The decision already explains that.
                     return screen;
                 });
             return ExitCode.Ok;

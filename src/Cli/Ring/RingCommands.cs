@@ -14,16 +14,16 @@ internal static class RingCommands
     public const double RateMax = 10_000_000;
 
     /// <summary>Builds <c>ring tail</c>.</summary>
-    public static Command Tail(CliHost host)
+    public static Command CreateTailCommand(CliHost host)
     {
         var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
         var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
         var views = new Option<bool>("--views-only") { Description = "Print only views, not messages." };
-        var payload = Payload();
+        var payload = CreatePayloadOption();
         var command = new Command("tail", "Print the views and messages of the raw ring in delivery order until interrupted.") { count, after, views, payload };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = Values.Within(parse, count, 0, long.MaxValue);
+            var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var request = new SubscribeRequest { AfterPosition = parse.GetValue(after), ViewsOnly = parse.GetValue(views) };
             return await new RingTail(context, daemon, limit) { WithPayload = parse.GetValue(payload) }.RunAsync(request, cancellationToken);
@@ -31,7 +31,7 @@ internal static class RingCommands
     }
 
     /// <summary>Builds <c>ring send</c>.</summary>
-    public static Command Send(CliHost host)
+    public static Command CreateSendCommand(CliHost host)
     {
         var command = new Command("send", "Send messages on the raw ring and wait for a delivery receipt for each. The payload is read from standard input or generated.");
         var options = SendOptions.AddTo(command);
@@ -39,10 +39,10 @@ internal static class RingCommands
         {
             var plan = await options.ReadAsync(host, parse, cancellationToken);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var pipeline = new MulticastOptions { Level = plan.Level, FlushTimeout = CommandContext.Slack };
+            var pipeline = new MulticastOptions { Level = plan.Level, FlushTimeout = CommandContext.TimeoutMargin };
             await using var stream = await context.WithinTimeoutAsync("opening the ring", token => daemon.OpenMulticastAsync(pipeline, token), cancellationToken);
             await using var receipts = new WatchStream<MulticastReceipt>(context, null, stream.ReadReceiptsAsync, cancellationToken);
-            return await new RingSend(context, plan).RunAsync(PostAsync, cancellationToken);
+            return await new MessageSender(context, plan).RunAsync(PostAsync, cancellationToken);
 
             async ValueTask<Func<Task<MulticastReceipt>>> PostAsync(ReadOnlyMemory<byte> payload, CancellationToken token)
             {
@@ -53,10 +53,10 @@ internal static class RingCommands
     }
 
     /// <summary>Creates the <c>--payload</c> option.</summary>
-    public static Option<bool> Payload() => new("--payload") { Description = "Also print each message's payload: as text, or as base64 with --json." };
+    public static Option<bool> CreatePayloadOption() => new("--payload") { Description = "Also print each message's payload: as text, or as base64 with --json." };
 
     /// <summary>Creates the <c>--level agreed|safe</c> option.</summary>
-    public static Option<string> Level()
+    public static Option<string> CreateLevelOption()
     {
         var level = new Option<string>("--level")
         {
@@ -68,6 +68,6 @@ internal static class RingCommands
     }
 
     /// <summary>Parses the value of the <c>--level</c> option.</summary>
-    public static DeliveryLevel LevelOf(ParseResult parse, Option<string> level) =>
+    public static DeliveryLevel ParseLevel(ParseResult parse, Option<string> level) =>
         parse.GetRequiredValue(level) == "safe" ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
 }

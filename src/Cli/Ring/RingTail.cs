@@ -17,35 +17,35 @@ internal sealed class RingTail(CommandContext context, MembershipClient daemon, 
     /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(SubscribeRequest request, CancellationToken cancellationToken)
     {
-        var first = request.AfterPosition == 0 ? "waiting for the current view" : null; // Every daemon sends the current view immediately, so the timeout applies.
+        var initialOperation = request.AfterPosition == 0 ? "waiting for the current view" : null; // Every daemon sends the current view immediately, so the timeout applies.
         await using var stream = new WatchStream<SubscribeResponse>(
-            context, first, token => daemon.StreamAsync("Reading the ring", cancel => daemon.RingCalls.Subscribe(request, cancellationToken: cancel), token), cancellationToken);
+            context, initialOperation, token => daemon.StreamAsync("Reading the ring", cancel => daemon.RingCalls.Subscribe(request, cancellationToken: cancel), token), cancellationToken);
         using var lines = new LineBuffer(context.Host.Output);
-        var writer = new RingEventLines(lines, context.Json) { WithPayload = WithPayload };
+        var writer = new RingEventWriter(lines, context.Json) { WithPayload = WithPayload };
         await stream.WriteToAsync(lines, response => Write(writer, response), cancellationToken);
         return ExitCode.Ok;
     }
 
     // Prints the events of one response. Returns true when the message count is reached.
-    private bool Write(RingEventLines writer, SubscribeResponse response)
+    private bool Write(RingEventWriter writer, SubscribeResponse response)
     {
         foreach (var item in response.Events)
         {
             switch (item.EventCase)
             {
                 case RingEvent.EventOneofCase.View:
-                    writer.View(item.View);
+                    writer.WriteView(item.View);
                     break;
                 case RingEvent.EventOneofCase.Message:
-                    writer.Message(item.Message, item.TNs);
+                    writer.WriteMessage(item.Message, item.TNs);
                     if (++_messages == count)
                         return true;
                     break;
                 case RingEvent.EventOneofCase.Cut:
-                    writer.Cut(item.Cut);
-                    throw new CliException(ErrorCatalogue.CutOff, ("detail", item.Cut.Reason), ("resume", item.Cut.Resume));
+                    writer.WriteDisconnect(item.Cut);
+                    throw new CliException(ErrorCatalogue.SlowReaderDisconnected, ("detail", item.Cut.Reason), ("resume", item.Cut.Resume));
                 default:
-                    throw new CliException(ErrorCatalogue.BadAnswer, ("socket", context.Socket), ("detail", "an event of unknown type"));
+                    throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", context.Socket), ("detail", "an event of unknown type"));
             }
         }
         return false;

@@ -9,7 +9,7 @@ internal sealed class SendOptions
     private readonly Option<string?> _size = new("--size") { Description = "Size of each generated payload (default 64).", HelpName = "SIZE" };
     private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed for the generated payloads (default 1).", HelpName = "N" };
     private readonly Option<double> _rate = new("--rate") { Description = "Messages per second (0: as fast as possible).", HelpName = "N" };
-    private readonly Option<string> _level = RingCommands.Level();
+    private readonly Option<string> _level = RingCommands.CreateLevelOption();
 
     private SendOptions()
     {
@@ -27,14 +27,14 @@ internal sealed class SendOptions
     /// <summary>Builds the send plan from the options. Reads the payload from standard input unless payloads are generated.</summary>
     public async Task<SendPlan> ReadAsync(CliHost host, ParseResult parse, CancellationToken cancellationToken)
     {
-        var isMade = parse.GetValue(_count) is not null || parse.GetValue(_size) is not null || parse.GetValue(_seed) is not null;
+        var isGenerated = parse.GetValue(_count) is not null || parse.GetValue(_size) is not null || parse.GetValue(_seed) is not null;
         return new SendPlan(
-            isMade ? null : await ReadPayloadAsync(host, cancellationToken),
-            parse.GetValue(_count) is { } count ? Values.Within(_count.Name, count, 1, long.MaxValue) : 1,
-            Values.Size(_size.Name, parse.GetValue(_size) ?? "64", 0, RingCommands.PayloadBytesMax),
+            isGenerated ? null : await ReadPayloadAsync(host, cancellationToken),
+            parse.GetValue(_count) is { } count ? OptionValues.RequireInRange(_count.Name, count, 1, long.MaxValue) : 1,
+            OptionValues.ParseSize(_size.Name, parse.GetValue(_size) ?? "64", 0, RingCommands.PayloadBytesMax),
             parse.GetValue(_seed) ?? 1,
-            Values.Within(parse, _rate, 0, RingCommands.RateMax),
-            RingCommands.LevelOf(parse, _level));
+            OptionValues.RequireInRange(parse, _rate, 0, RingCommands.RateMax),
+            RingCommands.ParseLevel(parse, _level));
     }
 
     private static async Task<byte[]> ReadPayloadAsync(CliHost host, CancellationToken cancellationToken)
@@ -46,7 +46,7 @@ internal sealed class SendOptions
         while (await host.Input.ReadAsync(chunk, cancellationToken) is > 0 and var read)
         {
             payload.Write(chunk, 0, read);
-            Values.Within("the payload on standard input", (int)Math.Min(payload.Length, int.MaxValue), 0, RingCommands.PayloadBytesMax);
+            OptionValues.RequireInRange("the payload on standard input", (int)Math.Min(payload.Length, int.MaxValue), 0, RingCommands.PayloadBytesMax);
         }
         return payload.ToArray();
     }

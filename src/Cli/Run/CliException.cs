@@ -11,11 +11,11 @@ internal sealed class CliException : Exception
 
     /// <summary>Creates the error and keeps the underlying exception, which is printed when <c>MBR_DEBUG</c> is set.</summary>
     public CliException(ErrorEntry entry, Exception? inner, params ReadOnlySpan<(string Name, object Value)> values)
-        : base(Fill(entry.Sentence, values), inner)
+        : base(FillPlaceholders(entry.Message, values), inner)
     {
         Entry = entry;
-        Cause = Fill(entry.Cause, values);
-        Fix = Fill(entry.Fix, values);
+        Cause = FillPlaceholders(entry.Cause, values);
+        Fix = FillPlaceholders(entry.Fix, values);
     }
 
     /// <summary>The catalogue entry of this error.</summary>
@@ -27,7 +27,7 @@ internal sealed class CliException : Exception
     /// <summary>The suggested fix, with its placeholders filled in.</summary>
     public string Fix { get; }
 
-    private static string Fill(string template, ReadOnlySpan<(string Name, object Value)> values)
+    private static string FillPlaceholders(string template, ReadOnlySpan<(string Name, object Value)> values)
     {
         foreach (var (name, value) in values)
             template = template.Replace("{" + name + "}", Escape.ForTerminal(Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture) ?? ""), StringComparison.Ordinal);

@@ -32,7 +32,7 @@ internal sealed class CliHost
     public bool InputIsRedirected { get; init; }
 
     /// <summary>True if standard error is a terminal, so that progress can be shown there.</summary>
-    public bool ErrorIsWatched { get; init; }
+    public bool ErrorIsTerminal { get; init; }
 
     /// <summary>The display capabilities of standard output.</summary>
     public Terminal Terminal { get; init; } = Terminal.Plain;
@@ -41,10 +41,10 @@ internal sealed class CliHost
     public Func<string, string?> Environment { get; init; } = static _ => null;
 
     /// <summary>The directory that contains mbr. The membershipd executable is searched for there.</summary>
-    public string ProgramFolder { get; init; } = AppContext.BaseDirectory;
+    public string ProgramDirectory { get; init; } = AppContext.BaseDirectory;
 
     /// <summary>Inspects the local host, for details that imported configuration files do not specify.</summary>
-    public Func<ThisMachine> Machine { get; init; } = static () => ThisMachine.Unknown;
+    public Func<LocalHost> InspectLocalHost { get; init; } = static () => LocalHost.Unknown;
 
     /// <summary>The clock used for timeouts and elapsed times.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -60,11 +60,11 @@ internal sealed class CliHost
         new(Console.OpenStandardInput(), new StandardOutput(), Console.OpenStandardError())
         {
             InputIsRedirected = Console.IsInputRedirected,
-            ErrorIsWatched = !Console.IsErrorRedirected,
-            Terminal = Terminal.OfThisProcess(System.Environment.GetEnvironmentVariable),
+            ErrorIsTerminal = !Console.IsErrorRedirected,
+            Terminal = Terminal.Detect(System.Environment.GetEnvironmentVariable),
             Environment = System.Environment.GetEnvironmentVariable,
             Connector = new DaemonConnector(System.Environment.GetEnvironmentVariable),
             HandlesSignals = true,
-            Machine = ThisMachine.Look,
+            InspectLocalHost = LocalHost.Inspect,
         };
 }

@@ -12,16 +12,16 @@ namespace Membership.Cli.Run;
 internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Timeout, bool Json)
 {
     /// <summary>The margin added to the SDK's timeout so that the command's timeout, whose error names the operation, fires first. It is also the time a daemon gets to close a completed stream.</summary>
-    public static readonly TimeSpan Slack = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan TimeoutMargin = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The client name reported to the daemon, for example <c>mbr group send</c>.</summary>
-    public string Program { get; init; } = "mbr";
+    public string ClientName { get; init; } = "mbr";
 
     /// <summary>The value of <c>--socket</c>, or null if the option was not given.</summary>
     public string? SocketOption { get; init; }
 
     /// <summary>The mutual TLS files for remote daemons. Some or all may be unspecified.</summary>
-    public NamedTlsFiles Tls { get; init; } = new(null, null, null);
+    public OptionalTlsFiles Tls { get; init; } = new(null, null, null);
 
     /// <summary>Connects to the daemon within the command's timeout.</summary>
     public Task<MembershipClient> ConnectAsync(CancellationToken cancellationToken) => ConnectAsync(Socket, cancellationToken);
@@ -33,18 +33,18 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
     public Task<MembershipClient> ConnectAsync(string socket, CancellationToken cancellationToken, Action<MembershipClientOptions>? configure = null) =>
         WithinTimeoutAsync(socket, "connecting", token =>
         {
-            var options = OptionsOf(socket);
+            var options = CreateClientOptions(socket);
             configure?.Invoke(options);
             return Host.Connector.ConnectAsync(options, token);
         }, cancellationToken);
 
     /// <summary>Runs one call and throws <c>MB1206</c> if it exceeds the command's timeout, even if the call ignores its cancellation token.</summary>
-    public Task<T> WithinTimeoutAsync<T>(string doing, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken) =>
-        WithinTimeoutAsync(Socket, doing, call, cancellationToken);
+    public Task<T> WithinTimeoutAsync<T>(string operation, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken) =>
+        WithinTimeoutAsync(Socket, operation, call, cancellationToken);
 
     /// <summary>Runs one call that has no result and throws <c>MB1206</c> if it exceeds the command's timeout.</summary>
-    public Task WithinTimeoutAsync(string doing, Func<CancellationToken, Task> call, CancellationToken cancellationToken) =>
-        WithinTimeoutAsync(Socket, doing, async token =>
+    public Task WithinTimeoutAsync(string operation, Func<CancellationToken, Task> call, CancellationToken cancellationToken) =>
+        WithinTimeoutAsync(Socket, operation, async token =>
         {
             await call(token);
             return true;
@@ -55,45 +55,45 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
         WithinTimeoutAsync("reading the status", daemon.GetStatusAsync, cancellationToken);
 
     /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
-    public void Answer(Action<Utf8JsonWriter> json, string text) => Host.Out.WriteLine(Json ? JsonText.Object(json) : Escape.ForTerminal(text));
+    public void WriteResult(Action<Utf8JsonWriter> json, string text) => Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
 
     /// <summary>Prints the command's result as one JSON object or as a drawn screen.</summary>
-    public void Answer(Action<Utf8JsonWriter> json, Func<Screen> draw)
+    public void WriteResult(Action<Utf8JsonWriter> json, Func<Screen> draw)
     {
         if (Json)
-            Host.Out.WriteLine(JsonText.Object(json));
+            Host.Out.WriteLine(JsonText.FormatObject(json));
         else
             draw().WriteTo(Host.Out);
     }
 
     // Reconnection is disabled: a command fails when its connection breaks, and the caller decides whether to retry.
-    private MembershipClientOptions OptionsOf(string socket)
+    private MembershipClientOptions CreateClientOptions(string socket)
     {
         var address = RemoteProbe.IsRemote(socket) ? RemoteProbe.Parse(socket) : null;
         return new MembershipClientOptions
         {
             Endpoint = address?.GetLeftPart(UriPartial.Authority) ?? socket,
             Tls = address is null ? null : Tls.Require(),
-            ProgramName = Program,
-            CallTimeout = Timeout + Slack,
+            ProgramName = ClientName,
+            CallTimeout = Timeout + TimeoutMargin,
             ReconnectFor = TimeSpan.Zero,
             TimeProvider = Host.Time,
         };
     }
 
     private async Task<T> WithinTimeoutAsync<T>(
-        string socket, string doing, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+        string socket, string operation, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
-        using var limit = new CancellationTokenSource(Timeout, Host.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
+        using var timeoutSource = new CancellationTokenSource(Timeout, Host.Time);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
         {
-            return await call(either.Token).MayBeAbandoned().WaitAsync(either.Token);
+            return await call(linkedSource.Token).MayBeAbandoned().WaitAsync(linkedSource.Token);
         }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new CliException(ErrorCatalogue.TimedOut,
-                ("socket", socket), ("timeout", Durations.Format(Timeout)), ("doing", doing));
+                ("socket", socket), ("timeout", Durations.Format(Timeout)), ("doing", operation));
         }
         catch (MembershipException failure)
         {

@@ -10,7 +10,7 @@ internal static class CommonOptions
     public const string DefaultSocket = "/run/membership/api.sock";
 
     /// <summary>The name of the option that selects the daemon.</summary>
-    public const string SocketName = "--socket";
+    public const string SocketOptionName = "--socket";
 
     /// <summary>The largest value that <c>--timeout</c> accepts.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
@@ -19,7 +19,7 @@ internal static class CommonOptions
     public static Command WithDaemon(this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action)
     {
         var json = new Option<bool>("--json") { Description = "Write one JSON object instead of text. Numeric values are JSON numbers." };
-        var socket = new Option<string?>(SocketName)
+        var socket = new Option<string?>(SocketOptionName)
         {
             Description = $"The daemon's Unix socket, or https://HOST:PORT of a remote daemon (or MBR_SOCKET; default {DefaultSocket}).",
             HelpName = "PATH",
@@ -37,13 +37,13 @@ internal static class CommonOptions
         tls.AddTo(command);
         command.SetAction(async (parse, cancellationToken) =>
         {
-            var named = parse.GetValue(socket);
-            var address = named ?? host.Environment("MBR_SOCKET");
-            var limit = Values.Duration(parse, timeout, TimeSpan.FromMilliseconds(1), TimeoutMax);
-            var context = new CommandContext(host, address is { Length: > 0 } ? address : DefaultSocket, limit, parse.GetValue(json))
+            var socketOptionValue = parse.GetValue(socket);
+            var address = socketOptionValue ?? host.Environment("MBR_SOCKET");
+            var responseTimeout = OptionValues.ParseDuration(parse, timeout, TimeSpan.FromMilliseconds(1), TimeoutMax);
+            var context = new CommandContext(host, address is { Length: > 0 } ? address : DefaultSocket, responseTimeout, parse.GetValue(json))
             {
-                Program = CommandLineProblem.PathOf(parse.CommandResult),
-                SocketOption = named,
+                ClientName = UsageErrors.GetCommandPath(parse.CommandResult),
+                SocketOption = socketOptionValue,
                 Tls = tls.Read(host, parse),
             };
             try

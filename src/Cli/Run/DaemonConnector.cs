@@ -11,7 +11,7 @@ internal interface IDaemonConnector
     Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
 
     /// <summary>Returns the ID of the process that listens on a socket, or null if the kernel does not report it.</summary>
-    int? ProcessOf(string socket);
+    int? GetListenerProcessId(string socket);
 }
 
 /// <summary>Connects to a daemon over its Unix socket, or over mutual TLS if the options specify TLS files.</summary>
@@ -25,21 +25,21 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
             await RemoteProbe.CheckAsync(new Uri(options.Endpoint), files, cancellationToken);
             return MembershipClient.Create(options);
         }
-        var trusted = TrustedUsers();
+        var trusted = ReadTrustedUsers();
         var socket = options.Endpoint;
         await SocketProbe.ConnectAsync(socket, $"{Environment.UserName} (uid {UnixPeer.OwnUserId.ToString(CultureInfo.InvariantCulture)})", cancellationToken);
         return MembershipClient.Create(options with { Endpoint = socket.StartsWith('/') ? socket : $"./{socket}", TrustedServerUsers = trusted });
     }
 
-    public int? ProcessOf(string socket) => RemoteProbe.IsRemote(socket) ? null : SocketProbe.ProcessOf(socket);
+    public int? GetListenerProcessId(string socket) => RemoteProbe.IsRemote(socket) ? null : SocketProbe.GetListenerProcessId(socket);
 
-    private uint[] TrustedUsers()
+    private uint[] ReadTrustedUsers()
     {
         if (environment("MBR_DAEMON_UID") is not { Length: > 0 } text)
             return [];
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var user)
             ? [user]
-            : throw new CliException(ErrorCatalogue.CommandLine,
+            : throw new CliException(ErrorCatalogue.InvalidCommandLine,
                 ("problem", $"MBR_DAEMON_UID is \"{text}\", which is not a numeric user ID"), ("help", "id -u membershipd for the user ID"));
     }
 }

@@ -13,42 +13,42 @@ internal static class DaemonErrors
     public static CliException Translate(MembershipException failure, string socket)
     {
         var detail = failure.Detail.TrimEnd('.');
-        if (Find<SecurityException>(failure) is not null)
-            return new CliException(ErrorCatalogue.ForeignServer, failure, ("socket", socket), ("detail", detail));
-        if (Find<RpcException>(failure) is not { } call)
-            return WithoutStatus(failure, socket, detail);
+        if (FindInnerException<SecurityException>(failure) is not null)
+            return new CliException(ErrorCatalogue.UntrustedSocketOwner, failure, ("socket", socket), ("detail", detail));
+        if (FindInnerException<RpcException>(failure) is not { } rpcError)
+            return TranslateWithoutStatus(failure, socket, detail);
         // The server speaks HTTP/2 but not gRPC.
-        if (call.Status.Detail.StartsWith("Bad gRPC response", StringComparison.Ordinal))
+        if (rpcError.Status.Detail.StartsWith("Bad gRPC response", StringComparison.Ordinal))
             return new CliException(ErrorCatalogue.NotADaemon, failure, ("socket", socket), ("detail", detail));
-        if (call.StatusCode == StatusCode.Unavailable || call.Status.DebugException is not null)
+        if (rpcError.StatusCode == StatusCode.Unavailable || rpcError.Status.DebugException is not null)
             return new CliException(ErrorCatalogue.ConnectionLost, failure, ("socket", socket), ("detail", detail));
-        return call.StatusCode == StatusCode.DeadlineExceeded
+        return rpcError.StatusCode == StatusCode.DeadlineExceeded
             ? new CliException(ErrorCatalogue.TimedOut, failure, ("socket", socket), ("timeout", "its deadline"), ("doing", detail))
-            : new CliException(EntryOf(call.StatusCode), failure, ("socket", socket), ("detail", $"{detail} ({call.StatusCode})"));
+            : new CliException(GetEntry(rpcError.StatusCode), failure, ("socket", socket), ("detail", $"{detail} ({rpcError.StatusCode})"));
     }
 
     // Handles failures without a gRPC status: the daemon closed a stream or reported the reason inside the stream.
-    private static CliException WithoutStatus(MembershipException failure, string socket, string detail) => failure.Reason switch
+    private static CliException TranslateWithoutStatus(MembershipException failure, string socket, string detail) => failure.Reason switch
     {
-        MembershipReason.CutOff => new CliException(ErrorCatalogue.GroupCutOff, failure, ("detail", detail), ("from", "")),
+        MembershipReason.CutOff => new CliException(ErrorCatalogue.GroupReaderDisconnected, failure, ("detail", detail), ("from", "")),
         MembershipReason.TimedOut => new CliException(ErrorCatalogue.TimedOut, failure, ("socket", socket), ("timeout", "its deadline"), ("doing", detail)),
-        MembershipReason.Internal => new CliException(ErrorCatalogue.BadAnswer, failure, ("socket", socket), ("detail", detail)),
+        MembershipReason.Internal => new CliException(ErrorCatalogue.InvalidResponse, failure, ("socket", socket), ("detail", detail)),
         _ => new CliException(ErrorCatalogue.StreamEnded, failure, ("socket", socket)),
     };
 
-    private static ErrorEntry EntryOf(StatusCode code) => code switch
+    private static ErrorEntry GetEntry(StatusCode code) => code switch
     {
-        StatusCode.PermissionDenied or StatusCode.Unauthenticated => ErrorCatalogue.Refused,
+        StatusCode.PermissionDenied or StatusCode.Unauthenticated => ErrorCatalogue.PermissionDenied,
         StatusCode.NotFound or StatusCode.OutOfRange => ErrorCatalogue.NotFound,
-        StatusCode.Unimplemented => ErrorCatalogue.NotOffered,
+        StatusCode.Unimplemented => ErrorCatalogue.Unsupported,
         StatusCode.FailedPrecondition or StatusCode.InvalidArgument or StatusCode.DataLoss => ErrorCatalogue.WrongState,
-        StatusCode.ResourceExhausted or StatusCode.Aborted => ErrorCatalogue.NotObtained,
+        StatusCode.ResourceExhausted or StatusCode.Aborted => ErrorCatalogue.TemporarilyUnavailable,
         _ => ErrorCatalogue.DaemonFailed,
     };
 
-    private static T? Find<T>(Exception? exception) where T : Exception
+    private static T? FindInnerException<T>(Exception? exception) where T : Exception
     {
-        for (; exception is not null; exception = exception is RpcException call ? call.Status.DebugException : exception.InnerException)
+        for (; exception is not null; exception = exception is RpcException rpcError ? rpcError.Status.DebugException : exception.InnerException)
             if (exception is T found)
                 return found;
         return null;

@@ -6,17 +6,17 @@ internal static partial class ErrorCatalogue
     /// <summary>All catalogue entries, sorted by code.</summary>
     public static IReadOnlyList<ErrorEntry> All => field ??=
     [
-        CommandLine, NotADuration, NotASize, OutOfRange, OptionsExclude, SocketPathTooLong, BadNodeList, NoPayload,
-        BadName, KeyIdTaken, NoSuchCode, NoSuchPage, NoSuchNode, BadGroupName, OtherNode, NoSuchResource, BadNode, NotConfirmed,
-        SocketMissing, ConnectionRefused, SocketDenied, NotASocket, NotADaemon, TimedOut, ConnectFailed, ConnectionLost, ForeignServer,
+        InvalidCommandLine, NotADuration, NotASize, OutOfRange, ConflictingOptions, SocketPathTooLong, BadNodeList, NoPayload,
+        BadName, KeyIdTaken, NoSuchCode, NoSuchPage, NoSuchNode, BadGroupName, WrongNode, NoSuchResource, BadNode, NotConfirmed,
+        SocketMissing, ConnectionRefused, SocketDenied, NotASocket, NotADaemon, TimedOut, ConnectFailed, ConnectionLost, UntrustedSocketOwner,
         TlsIncomplete, TlsFileUnusable, ServerUntrusted, CertificateRefused,
-        Refused, NotFound, NotOffered, WrongState, NotObtained, DaemonFailed, BadAnswer, StillThere,
-        ResourceUnderWay, ResourceElsewhere, NoResources, ReloadUnderWay, FileHasMistakes, ReloadsKeysOnly, ReloadRefused, GroupsStay, LockLost, NotStarted, NotHeld,
-        MachineUnderWay, MachineElsewise, DevicesSilent, NoFencing,
-        CutOff, SendFailed, StreamEnded, Interrupted, GroupCutOff, GroupRefused,
-        FileExists, CannotWrite, CannotRead, BadKeyFile, OutputFailed, ImportFailed, CannotChange, ChangeRefused, FileChanged, AuthorityNotInForce,
-        DaemonProgramMissing, DaemonProgramFailed,
+        PermissionDenied, NotFound, Unsupported, WrongState, TemporarilyUnavailable, DaemonFailed, InvalidResponse, LeaveTimedOut,
+        ResourceWaitTimedOut, ResourceTargetNotReached, ResourcesUnsupported, ReloadTimedOut, InvalidConfiguration, ReloadsKeysOnly, ReloadRefused, GroupsNotMoved, LockLost, CommandNotStarted, LockNotHeld,
+        PowerWaitTimedOut, PowerStateNotReached, FenceDevicesUnresponsive, FencingUnsupported,
+        SlowReaderDisconnected, SendFailed, StreamEnded, Interrupted, GroupReaderDisconnected, GroupRefused,
+        FileExists, CannotWrite, CannotRead, BadKeyFile, OutputFailed, ImportFailed, CannotChange, ChangeRefused, FileChanged, AuthorityNotValid,
+        DaemonExecutableMissing, DaemonExecutableFailed,
         OrderBroken, NothingMeasured,
-        NoDemoPort, Defect,
+        NoDemoPort, InternalError,
     ];
 }

@@ -6,7 +6,7 @@ namespace Membership.Cli.Run;
 /// <remarks>Code ranges: MB10xx command line, MB12xx connecting to a daemon, MB13xx daemon responses, MB15xx streams, MB16xx files, MB17xx the membershipd executable, MB18xx benchmarks, MB19xx the demo.</remarks>
 internal static partial class ErrorCatalogue
 {
-    public static readonly ErrorEntry CommandLine = new("MB1001", ExitCode.Usage,
+    public static readonly ErrorEntry InvalidCommandLine = new("MB1001", ExitCode.Usage,
         "invalid command line: {problem}",
         "an argument is missing, or mbr does not accept it at that position",
         "see {help}");
@@ -26,7 +26,7 @@ internal static partial class ErrorCatalogue
         "the value is outside the range that mbr or the protocol supports",
         "choose a value within the limits");
 
-    public static readonly ErrorEntry OptionsExclude = new("MB1005", ExitCode.Usage,
+    public static readonly ErrorEntry ConflictingOptions = new("MB1005", ExitCode.Usage,
         "{option} and {other} cannot be used together",
         "the two options conflict",
         "remove one of the options");
@@ -76,7 +76,7 @@ internal static partial class ErrorCatalogue
         "a group name has 1 to {maximum} bytes of UTF-8 and no control characters",
         "list the existing groups with mbr group list");
 
-    public static readonly ErrorEntry OtherNode = new("MB1015", ExitCode.Usage,
+    public static readonly ErrorEntry WrongNode = new("MB1015", ExitCode.Usage,
         "the daemon at {socket} belongs to {self}, not to {node}",
         "this request must be sent directly to the daemon of the target node",
         "run the command on {node}, or specify its socket with --at PATH");
@@ -136,7 +136,7 @@ internal static partial class ErrorCatalogue
         "the daemon exited or was restarted while the command was running",
         "check the daemon's log (journalctl -u membershipd) and run the command again");
 
-    public static readonly ErrorEntry ForeignServer = new("MB1209", ExitCode.Denied,
+    public static readonly ErrorEntry UntrustedSocketOwner = new("MB1209", ExitCode.Denied,
         "the server at {socket} is not trusted: {detail}",
         "anyone with write access to the socket's directory could be impersonating the daemon; no request was sent",
         "if the daemon is meant to run as that user, set MBR_DAEMON_UID to the numeric user ID");
@@ -161,7 +161,7 @@ internal static partial class ErrorCatalogue
         "the certificate has expired, is not a client certificate, or was issued by a CA that the daemon does not trust",
         "see mbr ca list; the daemon's log (event 6055) has the exact reason");
 
-    public static readonly ErrorEntry Refused = new("MB1301", ExitCode.Denied,
+    public static readonly ErrorEntry PermissionDenied = new("MB1301", ExitCode.Denied,
         "permission denied by the daemon: {detail}",
         "your user has no role that allows this operation",
         "run the command as an operator of this cluster, or ask for the required role");
@@ -171,7 +171,7 @@ internal static partial class ErrorCatalogue
         "nothing with that name exists in this cluster",
         "list the names with mbr node list or mbr view list");
 
-    public static readonly ErrorEntry NotOffered = new("MB1303", ExitCode.Failed,
+    public static readonly ErrorEntry Unsupported = new("MB1303", ExitCode.Failed,
         "the daemon does not support this operation: {detail}",
         "the daemon is older than this mbr, or was started without the feature",
         "compare mbr version with the version in mbr node list");
@@ -181,7 +181,7 @@ internal static partial class ErrorCatalogue
         "the daemon's current state does not allow the operation",
         "check its state with mbr status");
 
-    public static readonly ErrorEntry NotObtained = new("MB1305", ExitCode.NotObtained,
+    public static readonly ErrorEntry TemporarilyUnavailable = new("MB1305", ExitCode.TemporaryFailure,
         "temporarily unavailable: {detail}",
         "a limit was reached, or another client holds what you requested",
         "try again later");
@@ -191,37 +191,37 @@ internal static partial class ErrorCatalogue
         "see the message above and the daemon's log",
         "check the daemon's log (journalctl -u membershipd)");
 
-    public static readonly ErrorEntry BadAnswer = new("MB1307", ExitCode.BadData,
+    public static readonly ErrorEntry InvalidResponse = new("MB1307", ExitCode.BadData,
         "invalid response from the daemon at {socket}: {detail}",
         "this mbr and the daemon are incompatible",
         "compare mbr version with the version in mbr node list, and report a bug if they are the same");
 
-    public static readonly ErrorEntry StillThere = new("MB1308", ExitCode.TimedOut,
+    public static readonly ErrorEntry LeaveTimedOut = new("MB1308", ExitCode.TimedOut,
         "{node} was asked to leave the cluster but is still running after {limit}",
         "leaving takes up to 5 s, plus up to 5 s for clients to read their delivery receipts; a frozen daemon cannot leave",
         "wait longer with --wait, or check the daemon's log (journalctl -u membershipd)");
 
-    public static readonly ErrorEntry ResourceUnderWay = new("MB1309", ExitCode.TimedOut,
+    public static readonly ErrorEntry ResourceWaitTimedOut = new("MB1309", ExitCode.TimedOut,
         "{resource} has not reached its target state after {limit}: {detail}",
         "the change was committed and continues in the background; a stop takes at most the resource's stop_timeout, and a start waits for the condition above",
         "see mbr why {resource}, or wait longer with --wait");
 
-    public static readonly ErrorEntry ResourceElsewhere = new("MB1310", ExitCode.Failed,
+    public static readonly ErrorEntry ResourceTargetNotReached = new("MB1310", ExitCode.Failed,
         "{resource} did not reach its target state: {detail}",
         "the change was committed, but the resource failed on the target node or is not allowed to run there now",
         "see mbr why {resource}");
 
-    public static readonly ErrorEntry NoResources = new("MB1311", ExitCode.Failed,
+    public static readonly ErrorEntry ResourcesUnsupported = new("MB1311", ExitCode.Failed,
         "the daemon on {node} (version {version}) is too old to support resources",
         "failover of virtual IPs and services was added in a later version of membershipd",
         "upgrade membershipd on {node} and on every node that mbr node list shows with the same version");
 
-    public static readonly ErrorEntry ReloadUnderWay = new("MB1312", ExitCode.TimedOut,
+    public static readonly ErrorEntry ReloadTimedOut = new("MB1312", ExitCode.TimedOut,
         "the new configuration is not active after {limit}: {state}",
         "a configuration takes effect when all members have read the same file; until then the cluster keeps its current configuration",
         "copy the file to the nodes named above and run mbr config reload again; mbr config diff compares the nodes' files");
 
-    public static readonly ErrorEntry FileHasMistakes = new("MB1313", ExitCode.Configuration,
+    public static readonly ErrorEntry InvalidConfiguration = new("MB1313", ExitCode.Configuration,
         "the daemon's configuration file has {count}, the first {place}: {problem}",
         "nothing was applied on any node; the cluster keeps its current configuration",
         "fix the file, copy it to all nodes, then run mbr config reload again");
@@ -236,47 +236,47 @@ internal static partial class ErrorCatalogue
         "a daemon reloads its keys only from the key file that it was started with",
         "restore key_file and run mbr config reload again, or do a rolling restart of membershipd on all nodes before making other changes");
 
-    public static readonly ErrorEntry GroupsStay = new("MB1316", ExitCode.Failed,
+    public static readonly ErrorEntry GroupsNotMoved = new("MB1316", ExitCode.Failed,
         "could not move: {detail}",
         "no candidate node can run the listed resource groups now; any other groups were moved",
         "see mbr why {resource}, then run the command again");
 
-    public static readonly ErrorEntry LockLost = new("MB1317", ExitCode.NotObtained,
+    public static readonly ErrorEntry LockLost = new("MB1317", ExitCode.TemporaryFailure,
         "the lock {lock} was lost, and its command was killed",
         "the daemon stopped or its node was partitioned from the cluster; another client may hold the lock now",
         "see mbr status and mbr lock list, then run the command again");
 
-    public static readonly ErrorEntry NotStarted = new("MB1318", ExitCode.NotFound,
+    public static readonly ErrorEntry CommandNotStarted = new("MB1318", ExitCode.NotFound,
         "cannot start {command}: {detail}",
         "the program does not exist or is not executable",
         "check the program name; the lock has been released");
 
-    public static readonly ErrorEntry NotHeld = new("MB1319", ExitCode.NotFound,
+    public static readonly ErrorEntry LockNotHeld = new("MB1319", ExitCode.NotFound,
         "lock {lock} is not held",
         "the lock has already been released, or its name is wrong",
         "see mbr lock list");
 
-    public static readonly ErrorEntry MachineUnderWay = new("MB1320", ExitCode.TimedOut,
+    public static readonly ErrorEntry PowerWaitTimedOut = new("MB1320", ExitCode.TimedOut,
         "{node} is not powered {goal} after {limit}: {detail}",
         "the request is still active: the node's resources are slow to stop, or its fence devices are slow",
         "see mbr fence list, or wait longer with --wait; mbr fence on {node} cancels a pending power-off");
 
-    public static readonly ErrorEntry MachineElsewise = new("MB1321", ExitCode.Failed,
+    public static readonly ErrorEntry PowerStateNotReached = new("MB1321", ExitCode.Failed,
         "{node} was not powered {goal}: {detail}",
         "its fence devices failed, someone powered it on again, or another operator overrode the request",
         "fix the error above (mbr fence test {node} queries the devices), then run the command again");
 
-    public static readonly ErrorEntry DevicesSilent = new("MB1322", ExitCode.Failed,
+    public static readonly ErrorEntry FenceDevicesUnresponsive = new("MB1322", ExitCode.Failed,
         "the fence devices of {node} did not report its power state: {detail}",
         "the device is faulty, unreachable or misconfigured; until that is fixed, {node} cannot be fenced from this node",
         "fix the error above, then run mbr fence test {node} again");
 
-    public static readonly ErrorEntry NoFencing = new("MB1323", ExitCode.Failed,
+    public static readonly ErrorEntry FencingUnsupported = new("MB1323", ExitCode.Failed,
         "the daemon on {node} (version {version}) is too old to support fencing",
         "fencing was added in a later version of membershipd",
         "upgrade membershipd on {node} and on every node that mbr node list shows with the same version");
 
-    public static readonly ErrorEntry CutOff = new("MB1501", ExitCode.Failed,
+    public static readonly ErrorEntry SlowReaderDisconnected = new("MB1501", ExitCode.Failed,
         "disconnected by the daemon: this reader was too slow ({detail})",
         "messages arrived faster than this command or the consumer of its output could process them",
         "speed up the consumer, or resume with mbr ring tail --after {resume}");
@@ -296,12 +296,12 @@ internal static partial class ErrorCatalogue
         "a signal stopped the command; messages already sent may still be delivered",
         "run the command again if needed");
 
-    public static readonly ErrorEntry GroupCutOff = new("MB1505", ExitCode.Failed,
+    public static readonly ErrorEntry GroupReaderDisconnected = new("MB1505", ExitCode.Failed,
         "disconnected from the group by the daemon: {detail}",
         "events arrived faster than this command or the consumer of its output could process them",
         "speed up the consumer, or run the command again{from}");
 
-    public static readonly ErrorEntry GroupRefused = new("MB1506", ExitCode.NotObtained,
+    public static readonly ErrorEntry GroupRefused = new("MB1506", ExitCode.TemporaryFailure,
         "cannot join the group {group}: {detail}",
         "the daemon rejected the join for the reason above",
         "see mbr group list and mbr status, then try again");
@@ -346,22 +346,22 @@ internal static partial class ErrorCatalogue
         "the edited file did not pass the daemon's configuration check",
         "choose other values, or first fix the error above in {file}, then run the command again");
 
-    public static readonly ErrorEntry FileChanged = new("MB1609", ExitCode.NotObtained,
+    public static readonly ErrorEntry FileChanged = new("MB1609", ExitCode.TemporaryFailure,
         "{file} was modified concurrently and was not overwritten",
         "an editor or another command wrote the file while this command was running",
         "review the file, then run the command again");
 
-    public static readonly ErrorEntry AuthorityNotInForce = new("MB1610", ExitCode.BadData,
+    public static readonly ErrorEntry AuthorityNotValid = new("MB1610", ExitCode.BadData,
         "the CA certificate in {dir} is valid from {begin} to {end}, but this host's clock shows {now}",
         "a certificate is valid only while its CA certificate is valid",
         "correct the clock (timedatectl), or create a new CA in another directory with mbr ca init");
 
-    public static readonly ErrorEntry DaemonProgramMissing = new("MB1701", ExitCode.InputOutput,
+    public static readonly ErrorEntry DaemonExecutableMissing = new("MB1701", ExitCode.InputOutput,
         "cannot find membershipd; searched {places}",
         "mbr needs the membershipd executable to check the configuration, and it is not installed next to mbr",
         "install membershipd, or specify its path with MBR_DAEMON=PATH");
 
-    public static readonly ErrorEntry DaemonProgramFailed = new("MB1702", ExitCode.InputOutput,
+    public static readonly ErrorEntry DaemonExecutableFailed = new("MB1702", ExitCode.InputOutput,
         "cannot run {program}: {detail}",
         "the file is not a program that this user can execute",
         "check its permissions, or specify another path with MBR_DAEMON=PATH");
@@ -381,7 +381,7 @@ internal static partial class ErrorCatalogue
         "loopback addresses other than 127.0.0.1 are not usable on this host, or other programs use every port that was tried",
         "see ss -lntu, or run with fewer --nodes");
 
-    public static readonly ErrorEntry Defect = new("MB1999", ExitCode.Failed,
+    public static readonly ErrorEntry InternalError = new("MB1999", ExitCode.Failed,
         "unexpected {kind}: {detail}",
         "this is a bug in mbr",
         "run the command again with MBR_DEBUG=1 and include the output in a bug report");

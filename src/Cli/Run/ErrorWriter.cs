@@ -8,7 +8,7 @@ internal static class ErrorWriter
         ? ToJson(error)
         : $"{error.Entry.Code} {error.Message}\n  cause: {error.Cause}\n  fix: {error.Fix}");
 
-    private static string ToJson(CliException error) => JsonText.Object(json =>
+    private static string ToJson(CliException error) => JsonText.FormatObject(json =>
     {
         json.WriteStartObject("error");
         json.WriteString("code", error.Entry.Code);

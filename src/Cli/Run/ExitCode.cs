@@ -38,7 +38,7 @@ internal static class ExitCode
     public const int InputOutput = 74;
 
     /// <summary>The operation failed temporarily, and a retry may succeed.</summary>
-    public const int NotObtained = 75;
+    public const int TemporaryFailure = 75;
 
     /// <summary>The configuration is invalid.</summary>
     public const int Configuration = 78;
@@ -57,10 +57,10 @@ internal static class ExitCode
         (Usage, "the command line is invalid"),
         (BadData, "data or state is invalid"),
         (InputOutput, "a file or the output cannot be read or written"),
-        (NotObtained, "temporary failure; a retry may succeed"),
+        (TemporaryFailure, "temporary failure; a retry may succeed"),
         (Configuration, "the configuration is invalid"),
     ];
 
     /// <summary>Returns the description of an exit code.</summary>
-    public static string MeaningOf(int code) => All.First(each => each.Code == code).Meaning;
+    public static string Describe(int code) => All.First(each => each.Code == code).Meaning;
 }

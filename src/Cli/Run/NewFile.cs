@@ -6,10 +6,10 @@ namespace Membership.Cli.Run;
 internal static class NewFile
 {
     /// <summary>Mode 0600, for secrets: only the owner can read and write.</summary>
-    public const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    public const UnixFileMode SecretMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Mode 0644: all users can read.</summary>
-    public const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    public const UnixFileMode PublicMode = SecretMode | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <summary>Creates <paramref name="file"/> with the given text and mode, and flushes it to disk before returning.</summary>
     public static void Write(string file, string text, UnixFileMode mode)

@@ -13,9 +13,9 @@ internal static class RemoteProbe
 
     /// <summary>Parses a remote address, and throws a usage error if it is invalid.</summary>
     public static Uri Parse(string address) =>
-        Endpoint.TryReadUri(address, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
+        Endpoint.TryParseUri(address, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
             ? uri
-            : throw new CliException(ErrorCatalogue.CommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"), ("help", "mbr status --help"));
+            : throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"), ("help", "mbr status --help"));
 
     /// <summary>Returns once the daemon has accepted the client certificate. Otherwise throws an error that names the cause.</summary>
     public static async Task CheckAsync(Uri address, TlsFiles files, CancellationToken cancellationToken)
@@ -23,7 +23,7 @@ internal static class RemoteProbe
         try
         {
             await using var stream = await TlsChannel.ConnectAsync(address, files, cancellationToken);
-            await AnswerAsync(stream, cancellationToken);
+            await AwaitFirstResponseAsync(stream, cancellationToken);
         }
         catch (TlsFileException unusable)
         {
@@ -31,7 +31,7 @@ internal static class RemoteProbe
         }
         catch (AuthenticationException untrusted)
         {
-            throw new CliException(ErrorCatalogue.ServerUntrusted, untrusted, ("socket", address), ("detail", Innermost(untrusted).TrimEnd('.')));
+            throw new CliException(ErrorCatalogue.ServerUntrusted, untrusted, ("socket", address), ("detail", GetInnermostMessage(untrusted).TrimEnd('.')));
         }
         catch (SocketException failed)
         {
@@ -39,12 +39,12 @@ internal static class RemoteProbe
         }
         catch (IOException broken)
         {
-            throw new CliException(ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", Innermost(broken).TrimEnd('.')));   // The connection closed during the handshake.
+            throw new CliException(ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", GetInnermostMessage(broken).TrimEnd('.')));   // The connection closed during the handshake.
         }
     }
 
     // In TLS 1.3 the client finishes the handshake before the server verifies its certificate, so a rejection appears only on the first read.
-    private static async Task AnswerAsync(Stream stream, CancellationToken cancellationToken)
+    private static async Task AwaitFirstResponseAsync(Stream stream, CancellationToken cancellationToken)
     {
         try
         {
@@ -53,11 +53,11 @@ internal static class RemoteProbe
         }
         catch (IOException refused)
         {
-            throw new CliException(ErrorCatalogue.CertificateRefused, refused, ("detail", Innermost(refused).TrimEnd('.')));
+            throw new CliException(ErrorCatalogue.CertificateRefused, refused, ("detail", GetInnermostMessage(refused).TrimEnd('.')));
         }
     }
 
-    private static string Innermost(Exception exception)
+    private static string GetInnermostMessage(Exception exception)
     {
         while (exception.InnerException is { } inner) exception = inner;
         return exception.Message;

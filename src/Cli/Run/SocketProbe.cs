@@ -12,8 +12,8 @@ internal static class SocketProbe
     /// <summary>The length of an HTTP/2 frame header in bytes.</summary>
     public const int FrameHeaderBytes = 9;
 
-    private const int FrameTypeAt = 3;
-    private const int StreamIdAt = 5;
+    private const int FrameTypeOffset = 3;
+    private const int StreamIdOffset = 5;
     private const byte SettingsFrame = 4;
 
     /// <summary>The first bytes that an HTTP/2 client sends (RFC 9113, 3.4): the connection preface and an empty SETTINGS frame. The server replies with its own SETTINGS.</summary>
@@ -22,7 +22,7 @@ internal static class SocketProbe
     /// <summary>Checks that an HTTP/2 server accepts connections at the path. Otherwise throws an error that names the cause.</summary>
     public static async Task ConnectAsync(string path, string user, CancellationToken cancellationToken)
     {
-        RefusePath(path);
+        ValidatePath(path);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
@@ -32,11 +32,11 @@ internal static class SocketProbe
         {
             throw Translate(error, path, user);
         }
-        await GreetAsync(socket, path, cancellationToken);
+        await VerifyHttp2Async(socket, path, cancellationToken);
     }
 
     /// <summary>Returns the ID of the process that listens at the path, or null if the kernel does not report it.</summary>
-    public static int? ProcessOf(string path)
+    public static int? GetListenerProcessId(string path)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         socket.Connect(new UnixDomainSocketEndPoint(path));
@@ -44,35 +44,35 @@ internal static class SocketProbe
     }
 
     // Both sides must start with SETTINGS (RFC 9113, 3.4). Check that here, because an HTTP client is slow to give up on a non-HTTP/2 server.
-    private static async Task GreetAsync(Socket socket, string path, CancellationToken cancellationToken)
+    private static async Task VerifyHttp2Async(Socket socket, string path, CancellationToken cancellationToken)
     {
-        var answer = new byte[FrameHeaderBytes];
+        var response = new byte[FrameHeaderBytes];
         var length = 0;
         try
         {
             await socket.SendAsync(Preface, cancellationToken);
-            while (length < answer.Length && await socket.ReceiveAsync(answer.AsMemory(length), cancellationToken) is > 0 and var received)
+            while (length < response.Length && await socket.ReceiveAsync(response.AsMemory(length), cancellationToken) is > 0 and var received)
                 length += received;
         }
         catch (SocketException error)
         {
             throw new CliException(ErrorCatalogue.NotADaemon, error, ("socket", path), ("detail", error.Message));
         }
-        if (length == answer.Length && answer[FrameTypeAt] == SettingsFrame && answer.AsSpan(StreamIdAt).IndexOfAnyExcept((byte)0) < 0)
+        if (length == response.Length && response[FrameTypeOffset] == SettingsFrame && response.AsSpan(StreamIdOffset).IndexOfAnyExcept((byte)0) < 0)
             return;
         throw new CliException(ErrorCatalogue.NotADaemon, ("socket", path),
-            ("detail", length == 0 ? "it closed the connection immediately" : $"it sent \"{System.Text.Encoding.Latin1.GetString(answer, 0, length)}\""));
+            ("detail", length == 0 ? "it closed the connection immediately" : $"it sent \"{System.Text.Encoding.Latin1.GetString(response, 0, length)}\""));
     }
 
-    private static void RefusePath(string path)
+    private static void ValidatePath(string path)
     {
         var length = System.Text.Encoding.UTF8.GetByteCount(path);
         if (length > PathBytesMax)
             throw new CliException(ErrorCatalogue.SocketPathTooLong, ("socket", path), ("length", length), ("maximum", PathBytesMax));
         if (Directory.Exists(path))
-            throw NotASocket(path, "a directory");
+            throw CreateNotASocketError(path, "a directory");
         if (new FileInfo(path) is { Exists: true } file && file.LinkTarget is null && IsRegular(file))
-            throw NotASocket(path, "a regular file");
+            throw CreateNotASocketError(path, "a regular file");
     }
 
     // .NET reports the Normal attribute for regular files and sockets alike. A socket always has length zero and cannot be opened for reading.
@@ -91,7 +91,7 @@ internal static class SocketProbe
         }
     }
 
-    private static CliException NotASocket(string path, string kind) => new(ErrorCatalogue.NotASocket,
+    private static CliException CreateNotASocketError(string path, string kind) => new(ErrorCatalogue.NotASocket,
         ("socket", path), ("kind", kind), ("default", CommonOptions.DefaultSocket));
 
     private static CliException Translate(SocketException error, string path, string user) => error.SocketErrorCode switch

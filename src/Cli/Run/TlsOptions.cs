@@ -33,16 +33,16 @@ internal sealed class TlsOptions
     }
 
     /// <summary>Reads the TLS paths from the options and the environment. Missing paths are allowed here, because only remote connections need them.</summary>
-    public NamedTlsFiles Read(CliHost host, ParseResult parse) => new(
-        Value(parse.GetValue(_authorities), host.Environment(TlsFiles.AuthoritiesVariable)),
-        Value(parse.GetValue(_certificate), host.Environment(TlsFiles.CertificateVariable)),
-        Value(parse.GetValue(_key), host.Environment(TlsFiles.KeyVariable)));
+    public OptionalTlsFiles Read(CliHost host, ParseResult parse) => new(
+        FirstNonEmpty(parse.GetValue(_authorities), host.Environment(TlsFiles.AuthoritiesVariable)),
+        FirstNonEmpty(parse.GetValue(_certificate), host.Environment(TlsFiles.CertificateVariable)),
+        FirstNonEmpty(parse.GetValue(_key), host.Environment(TlsFiles.KeyVariable)));
 
-    private static string? Value(string? option, string? variable) => option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
+    private static string? FirstNonEmpty(string? option, string? variable) => option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
 }
 
 /// <summary>The paths of the mutual TLS files given by options or the environment. A path is null if it was not specified.</summary>
-internal sealed record NamedTlsFiles(string? Authorities, string? Certificate, string? Key)
+internal sealed record OptionalTlsFiles(string? Authorities, string? Certificate, string? Key)
 {
     /// <summary>Returns all three files for a remote connection, or throws a usage error that lists the missing ones.</summary>
     public TlsFiles Require()

@@ -41,10 +41,10 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     /// <summary>Prints each item as one line until the limit is reached or the operator interrupts. Returns the last item.</summary>
     /// <param name="limit">The maximum number of items, or 0 for no limit.</param>
     /// <param name="kind">The value of the <c>event</c> field in JSON output.</param>
-    /// <param name="fields">Writes an item's JSON fields.</param>
-    /// <param name="text">Formats an item as text. The time of day is prepended.</param>
+    /// <param name="writeFields">Writes an item's JSON fields.</param>
+    /// <param name="format">Formats an item as text. The time of day is prepended.</param>
     /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
-    public async Task<T?> ShowAsync(long limit, string kind, Action<Utf8JsonWriter, T> fields, Func<T, string> text, CancellationToken cancellationToken)
+    public async Task<T?> PrintAsync(long limit, string kind, Action<Utf8JsonWriter, T> writeFields, Func<T, string> format, CancellationToken cancellationToken)
     {
         T? last = default;
         try
@@ -53,14 +53,14 @@ internal sealed class WatchStream<T> : IAsyncDisposable
             {
                 var item = await NextAsync();
                 last = item;
-                var seen = _context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
-                _context.Answer(
+                var timestamp = _context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
+                _context.WriteResult(
                     json =>
                     {
                         json.WriteString("event", kind);
-                        fields(json, item);
+                        writeFields(json, item);
                     },
-                    $"{seen}  {text(item)}");
+                    $"{timestamp}  {format(item)}");
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -14,13 +14,13 @@ internal static class LinkListCommand
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            context.Answer(
-                json => Write(json, status, new StatusJson(context.Socket)),
-                () => TableOf(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
+            context.WriteResult(
+                json => WriteJson(json, status, new StatusJson(context.Socket)),
+                () => CreateTable(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
             return ExitCode.Ok;
         });
 
-    private static void Write(Utf8JsonWriter json, GetStatusResponse status, StatusJson links) =>
+    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, StatusJson links) =>
         json.WriteObjects("links", status.Nodes.SelectMany(static node => node.Links.Select(link => (Peer: node, Link: link))), each =>
         {
             json.WriteNumber("node", status.Node);
@@ -29,22 +29,22 @@ internal static class LinkListCommand
             links.WriteLinkFields(json, each.Link);
         });
 
-    private static Table TableOf(GetStatusResponse status, StatusScreen cells)
+    private static Table CreateTable(GetStatusResponse status, StatusScreen cells)
     {
         var table = new Table("PEER", "LINK", "STATE", "LOSS", "HEARS", "HEARD", "LAST HEARD", "DATAGRAM");
         foreach (var node in status.Nodes)
             foreach (var link in node.Links)
-                table.Row(
+                table.AddRow(
                     new Span(node.Name),
                     new Span(link.Name),
-                    cells.LinkCell(link),
-                    new Span(link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? Tone.Warning : Tone.Normal),
+                    cells.CreateLinkCell(link),
+                    new Span(link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? TextStyle.Warning : TextStyle.Normal),
                     YesNo(link.Hears),
                     YesNo(link.HeardByPeer),
-                    new Span(link.LastHeardMs < 0 ? "never" : $"{Durations.Age(link.LastHeardMs)} ago"),
+                    new Span(link.LastHeardMs < 0 ? "never" : $"{Durations.FormatAge(link.LastHeardMs)} ago"),
                     new Span(link.DatagramBytes > 0 ? $"{link.DatagramBytes} B" : "-"));
         return table;
     }
 
-    private static Span YesNo(bool value) => value ? new Span("yes", Tone.Good) : new Span("no", Tone.Bad);
+    private static Span YesNo(bool value) => value ? new Span("yes", TextStyle.Good) : new Span("no", TextStyle.Bad);
 }

@@ -13,77 +13,77 @@ internal static class LinkMatrixCommand
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            var matrix = new HearingTable(status);
-            context.Answer(json => Write(json, status, matrix), () => Draw(status, matrix, host.Terminal));
+            var matrix = new ConnectivityMatrix(status);
+            context.WriteResult(json => WriteJson(json, status, matrix), () => Draw(status, matrix, host.Terminal));
             return ExitCode.Ok;
         });
 
-    private static void Write(Utf8JsonWriter json, GetStatusResponse status, HearingTable matrix)
+    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, ConnectivityMatrix matrix)
     {
         json.WriteNumber("seen_from", status.Node);
-        json.WriteObjects("rows", matrix.Nodes, listener =>
+        json.WriteObjects("rows", matrix.Nodes, receiver =>
         {
-            json.WriteNumber("node", listener.Node);
-            json.WriteString("name", listener.Name);
-            json.WriteObjects("hears", matrix.Nodes.Where(speaker => speaker.Node != listener.Node), speaker =>
+            json.WriteNumber("node", receiver.Node);
+            json.WriteString("name", receiver.Name);
+            json.WriteObjects("hears", matrix.Nodes.Where(sender => sender.Node != receiver.Node), sender =>
             {
-                json.WriteNumber("node", speaker.Node);
-                json.WriteString("state", Word(matrix.Of(listener, speaker)));
-                if (matrix.RoundTripUs(listener, speaker) is { } roundTrip)
+                json.WriteNumber("node", sender.Node);
+                json.WriteString("state", FormatReception(matrix.GetReception(receiver, sender)));
+                if (matrix.RoundTripUs(receiver, sender) is { } roundTrip)
                     json.WriteNumber("rtt_us", roundTrip);
                 else
                     json.WriteNull("rtt_us");
             });
         });
-        json.WriteObjects("one_way", matrix.OneWays(), oneWay =>
+        json.WriteObjects("one_way", matrix.FindOneWayPairs(), oneWay =>
         {
-            json.WriteNumber("deaf", oneWay.Deaf.Node);
-            json.WriteNumber("unheard", oneWay.Unheard.Node);
+            json.WriteNumber("deaf", oneWay.Receiver.Node);
+            json.WriteNumber("unheard", oneWay.Sender.Node);
             json.WriteArray("links", oneWay.Links, json.WriteStringValue);
         });
     }
 
-    private static Screen Draw(GetStatusResponse status, HearingTable matrix, Terminal terminal)
+    private static Screen Draw(GetStatusResponse status, ConnectivityMatrix matrix, Terminal terminal)
     {
-        var symbols = Symbols.Of(terminal);
+        var symbols = Symbols.ForTerminal(terminal);
         var table = new Table(["hears", .. matrix.Nodes.Select(static node => node.Name)]);
-        foreach (var listener in matrix.Nodes)
-            table.Row([new Span(listener.Name), .. matrix.Nodes.Select(speaker => Cell(status, matrix, listener, speaker, symbols))]);
+        foreach (var receiver in matrix.Nodes)
+            table.AddRow([new Span(receiver.Name), .. matrix.Nodes.Select(sender => CreateCell(status, matrix, receiver, sender, symbols))]);
 
         var screen = table.ToScreen(terminal);
-        foreach (var oneWay in matrix.OneWays())
-            screen.Line(new Span($" {symbols.Triangle} one-way: {Sentence(oneWay)}. The usual cause is a firewall or a wrong port.", Tone.Warning));
+        foreach (var oneWay in matrix.FindOneWayPairs())
+            screen.AddLine(new Span($" {symbols.Triangle} one-way: {DescribeOneWayPair(oneWay)}. The usual cause is a firewall or a wrong port.", TextStyle.Warning));
         return screen;
     }
 
-    private static Span Cell(GetStatusResponse status, HearingTable matrix, NodeStatus listener, NodeStatus speaker, Symbols symbols)
+    private static Span CreateCell(GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, Symbols symbols)
     {
-        if (listener.Node == speaker.Node)
+        if (receiver.Node == sender.Node)
             return new Span("-");
-        return matrix.Of(listener, speaker) switch
+        return matrix.GetReception(receiver, sender) switch
         {
-            Hearing.Yes => new Span(matrix.RoundTripUs(listener, speaker) is { } us ? StatusScreen.Milliseconds(us) : "yes", Tone.Good),
-            Hearing.No => new Span(symbols.Cross + (listener.Node == status.Node ? Silence(speaker) : ""), Tone.Bad),
-            _ => new Span("?", Tone.Dim),
+            Reception.Yes => new Span(matrix.RoundTripUs(receiver, sender) is { } us ? StatusScreen.FormatMilliseconds(us) : "yes", TextStyle.Good),
+            Reception.No => new Span(symbols.Cross + (receiver.Node == status.Node ? FormatSilenceDuration(sender) : ""), TextStyle.Bad),
+            _ => new Span("?", TextStyle.Dim),
         };
     }
 
-    private static string Silence(NodeStatus peer)
+    private static string FormatSilenceDuration(NodeStatus peer)
     {
-        var heard = HearingTable.Silent(peer).Where(static link => link.LastHeardMs >= 0).Select(static link => link.LastHeardMs).ToList();
-        return heard.Count > 0 ? Durations.Age(heard.Min()) : "";
+        var lastReceivedMs = ConnectivityMatrix.GetSilentLinks(peer).Where(static link => link.LastHeardMs >= 0).Select(static link => link.LastHeardMs).ToList();
+        return lastReceivedMs.Count > 0 ? Durations.FormatAge(lastReceivedMs.Min()) : "";
     }
 
-    private static string Sentence(OneWay oneWay)
+    private static string DescribeOneWayPair(OneWayPair oneWay)
     {
         var links = oneWay.Links.Count > 0 ? $" (link {string.Join(", ", oneWay.Links)})" : "";
-        return $"{oneWay.Deaf.Name} receives nothing from {oneWay.Unheard.Name}, but {oneWay.Unheard.Name} receives packets from {oneWay.Deaf.Name}{links}";
+        return $"{oneWay.Receiver.Name} receives nothing from {oneWay.Sender.Name}, but {oneWay.Sender.Name} receives packets from {oneWay.Receiver.Name}{links}";
     }
 
-    private static string Word(Hearing hearing) => hearing switch
+    private static string FormatReception(Reception reception) => reception switch
     {
-        Hearing.Yes => "yes",
-        Hearing.No => "no",
+        Reception.Yes => "yes",
+        Reception.No => "no",
         _ => "unknown",
     };
 }

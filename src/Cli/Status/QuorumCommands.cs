@@ -19,9 +19,9 @@ internal static class QuorumCommands
         new Command("status", "Show whether this partition has quorum, and why. Exits 0 if quorate, 2 if not.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var time = await ReadAsync(context, daemon, cancellationToken);
-            context.Answer(json => QuorumText.WriteFields(json, time.Quorum), () => QuorumText.Draw(time, host.Terminal));
-            return time.Quorum.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
+            var exclusiveTime = await ReadAsync(context, daemon, cancellationToken);
+            context.WriteResult(json => QuorumFormatter.WriteFields(json, exclusiveTime.Quorum), () => QuorumFormatter.Draw(exclusiveTime, host.Terminal));
+            return exclusiveTime.Quorum.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
         });
 
     /// <summary>Builds <c>quorum watch</c>.</summary>
@@ -31,10 +31,10 @@ internal static class QuorumCommands
         var command = new Command("watch", "Show the current quorum state and every change until interrupted. Exits 0 if the last state was quorate, 2 if not.") { count };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = Values.Within(parse, count, 0, long.MaxValue);
+            var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            await using var verdicts = new WatchStream<Quorum>(context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
-            var last = await verdicts.ShowAsync(limit, "quorum", QuorumText.WriteFields, QuorumText.Line, cancellationToken);
+            await using var quorumStates = new WatchStream<Quorum>(context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
+            var last = await quorumStates.PrintAsync(limit, "quorum", QuorumFormatter.WriteFields, QuorumFormatter.FormatLine, cancellationToken);
             return last is { Quorate: true } ? ExitCode.Ok : ExitCode.NotQuorate;
         });
     }
@@ -46,18 +46,18 @@ internal static class QuorumCommands
         var command = new Command("set-expected", "Change the cluster's expected votes, for example after removing nodes permanently. Rejected if a quorate cluster would lose quorum.") { votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var expected = Values.Within(votes.Name, parse.GetValue(votes), 1UL, ExpectedMax);
+            var expected = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 1UL, ExpectedMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var answer = await context.WithinTimeoutAsync(
+            var response = await context.WithinTimeoutAsync(
                 "changing the expected votes", token => daemon.CallAsync(
                     "Changing the expected votes", call => daemon.Admin.SetExpectedVotesAsync(new SetExpectedVotesRequest { Votes = expected }, call), token), cancellationToken);
-            context.Answer(
+            context.WriteResult(
                 json =>
                 {
                     json.WriteNumber("expected", expected);
-                    json.WriteNumber("needed", answer.VotesNeeded);
+                    json.WriteNumber("needed", response.VotesNeeded);
                 },
-                $"expected votes set to {expected}; quorum needs {answer.VotesNeeded}");
+                $"expected votes set to {expected}; quorum needs {response.VotesNeeded}");
             return ExitCode.Ok;
         });
     }
@@ -70,21 +70,21 @@ internal static class QuorumCommands
         var command = new Command("set-votes", "Change the votes of one node. All members apply the change at the same position in the total order.") { node, votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var count = Values.Within(votes.Name, parse.GetValue(votes), 0UL, VotesMax);
+            var count = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 0UL, VotesMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var member = Find((await ReadAsync(context, daemon, cancellationToken)).Quorum.Members, parse.GetRequiredValue(node));
-            var answer = await context.WithinTimeoutAsync(
+            var member = FindMember((await ReadAsync(context, daemon, cancellationToken)).Quorum.Members, parse.GetRequiredValue(node));
+            var response = await context.WithinTimeoutAsync(
                 "changing the votes", token => daemon.CallAsync(
                     "Changing the votes", call => daemon.Admin.SetVotesAsync(new SetVotesRequest { Node = member.Node, Votes = count }, call), token), cancellationToken);
-            context.Answer(
+            context.WriteResult(
                 json =>
                 {
                     json.WriteNumber("id", member.Node);
                     json.WriteString("name", member.Name);
                     json.WriteNumber("votes", count);
-                    json.WriteNumber("expected", answer.VotesExpected);
+                    json.WriteNumber("expected", response.VotesExpected);
                 },
-                $"{member.Name} now has {count} {(count == 1 ? "vote" : "votes")}; expected votes: {answer.VotesExpected}");
+                $"{member.Name} now has {count} {(count == 1 ? "vote" : "votes")}; expected votes: {response.VotesExpected}");
             return ExitCode.Ok;
         });
     }
@@ -100,7 +100,7 @@ internal static class QuorumCommands
                 "cancelling wait-for-all",
                 token => daemon.CallAsync("Ending the wait for all", call => daemon.Admin.CancelWaitForAllAsync(new CancelWaitForAllRequest(), call), token),
                 cancellationToken);
-            context.Answer(static json => json.WriteBoolean("cancelled", true), "wait-for-all cancelled; the cluster no longer waits for missing nodes");
+            context.WriteResult(static json => json.WriteBoolean("cancelled", true), "wait-for-all cancelled; the cluster no longer waits for missing nodes");
             return ExitCode.Ok;
         });
     }
@@ -109,8 +109,8 @@ internal static class QuorumCommands
     public static Task<ExclusiveTime> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
         context.WithinTimeoutAsync("reading the quorum state", daemon.GetExclusiveTimeAsync, cancellationToken);
 
-    private static QuorumMember Find(IReadOnlyList<QuorumMember> members, string asked) =>
-        members.FirstOrDefault(member => member.Name == asked)
-        ?? members.FirstOrDefault(member => member.Node.ToString(CultureInfo.InvariantCulture) == asked)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", asked), ("names", string.Join(", ", members.Select(static member => member.Name))));
+    private static QuorumMember FindMember(IReadOnlyList<QuorumMember> members, string nameOrId) =>
+        members.FirstOrDefault(member => member.Name == nameOrId)
+        ?? members.FirstOrDefault(member => member.Node.ToString(CultureInfo.InvariantCulture) == nameOrId)
+        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", string.Join(", ", members.Select(static member => member.Name))));
 }

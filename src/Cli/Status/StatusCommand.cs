@@ -11,7 +11,7 @@ namespace Membership.Cli.Status;
 internal static class StatusCommand
 {
     /// <summary>The number of recent events shown below the status in watch mode.</summary>
-    public const int EventsKept = 10;
+    public const int RecentEventsMax = 10;
 
     /// <summary>How often watch mode re-reads the status even without an event, so that the screen does not go stale.</summary>
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
@@ -25,19 +25,19 @@ internal static class StatusCommand
         var watch = new Option<bool>("--watch", "-w") { Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line." };
         command.Options.Add(watch);
         return command.WithDaemon(host, (context, parse, cancellationToken) =>
-            parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : OnceAsync(context, cancellationToken));
+            parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : ShowOnceAsync(context, cancellationToken));
     }
 
     // One timeout covers the connection and both calls, so that the user never waits for several timeouts in a row.
-    private static async Task<int> OnceAsync(CommandContext context, CancellationToken cancellationToken)
+    private static async Task<int> ShowOnceAsync(CommandContext context, CancellationToken cancellationToken)
     {
         var started = context.Host.Time.GetTimestamp();
         var (status, resources) = await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrNoneAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrEmptyAsync(daemon, token));
         }, cancellationToken);
-        context.Answer(
+        context.WriteResult(
             json => new StatusJson(context.Socket).Write(json, status, resources),
             () => new StatusScreen(context.Socket, context.Host.Terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
         return status.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
@@ -46,12 +46,12 @@ internal static class StatusCommand
     private static async Task<int> WatchAsync(CommandContext context, CancellationToken cancellationToken)
     {
         var events = new Queue<string>();
-        var problems = new ProblemChanges();
+        var problems = new ProblemChangeTracker();
         var quorate = false;
         await using var daemon = await context.ConnectAsync(cancellationToken);
         await using var changes = new StatusEvents(context, daemon, cancellationToken);
         var quit = context.Host.Terminal.IsLive && !context.Host.InputIsRedirected && !context.Json
-            ? QuitAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // Closing the input also ends the watch.
+            ? WaitForQuitKeyAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // Closing the input also ends the watch.
             : Task.Delay(Timeout.InfiniteTimeSpan, context.Host.Time, cancellationToken);
         try
         {
@@ -62,7 +62,7 @@ internal static class StatusCommand
                     break;
                 if (arrived)
                 {
-                    Remember(events, await next);
+                    AddRecentEvent(events, await next);
                     next = changes.NextAsync().MayBeAbandoned();
                 }
                 cancellationToken.ThrowIfCancellationRequested();
@@ -76,7 +76,7 @@ internal static class StatusCommand
         return quorate ? ExitCode.Ok : ExitCode.NotQuorate;
     }
 
-    private static async Task QuitAsync(ChannelReader<char> keys, CancellationToken cancellationToken)
+    private static async Task WaitForQuitKeyAsync(ChannelReader<char> keys, CancellationToken cancellationToken)
     {
         while (await keys.ReadAsync(cancellationToken) is not ('q' or 'Q'))
         {
@@ -85,37 +85,37 @@ internal static class StatusCommand
     }
 
     private static async Task<bool> RedrawAsync(
-        CommandContext context, MembershipClient daemon, Queue<string> events, ProblemChanges problems, bool isDue, CancellationToken cancellationToken)
+        CommandContext context, MembershipClient daemon, Queue<string> events, ProblemChangeTracker problems, bool forceRedraw, CancellationToken cancellationToken)
     {
         var started = context.Host.Time.GetTimestamp();
         var status = await context.ReadStatusAsync(daemon, cancellationToken);
-        var changes = problems.Since(ProblemList.Of(status));
-        if (!isDue && changes.Count == 0) return status.Quorate;
-        foreach (var line in changes) Remember(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
-        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceReader.ReadOrNoneAsync(daemon, token), cancellationToken);
+        var changes = problems.Update(ProblemList.FromStatus(status));
+        if (!forceRedraw && changes.Count == 0) return status.Quorate;
+        foreach (var line in changes) AddRecentEvent(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
+        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
         var terminal = context.Host.Terminal;
         if (terminal.IsLive && !context.Json)
         {
-            terminal = terminal.Resized();
+            terminal = terminal.WithCurrentSize();
             await context.Host.Out.WriteAsync("\e[H\e[2J\e[3J");
         }
-        context.Answer(json => new StatusJson(context.Socket).Write(json, status, resources), () =>
+        context.WriteResult(json => new StatusJson(context.Socket).Write(json, status, resources), () =>
         {
             var screen = new StatusScreen(context.Socket, terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());
-            screen.Line();
+            screen.AddLine();
             var keys = new Screen(terminal);
-            if (terminal.IsLive) keys.Line(new Span(" q quit", Tone.Dim));
-            screen.Latest(events.Select(static line => (IReadOnlyList<Span>)[new Span($" {line}", Tone.Dim)]), below: keys.Height);
-            screen.Below(keys);
+            if (terminal.IsLive) keys.AddLine(new Span(" q quit", TextStyle.Dim));
+            screen.AddMostRecent(events.Select(static line => (IReadOnlyList<Span>)[new Span($" {line}", TextStyle.Dim)]), reservedRows: keys.Height);
+            screen.Append(keys);
             return screen;
         });
         return status.Quorate;
     }
 
-    private static void Remember(Queue<string> events, string line)
+    private static void AddRecentEvent(Queue<string> events, string line)
     {
         events.Enqueue(line);
-        while (events.Count > EventsKept)
+        while (events.Count > RecentEventsMax)
             events.Dequeue();
     }
 }

@@ -10,24 +10,24 @@ internal sealed class StatusEvents : IAsyncDisposable
 {
     private readonly CommandContext _context;
     private readonly WatchStream<View> _views;
-    private readonly WatchStream<Quorum> _verdicts;
+    private readonly WatchStream<Quorum> _quorumStates;
     private readonly WatchStream<ResourceTable> _tables;
     private readonly Queue<string> _lines = [];
-    private Dictionary<string, string>? _phrases;
-    private Task<View> _view;
-    private Task<Quorum>? _verdict;
-    private Task<ResourceTable>? _table;
+    private Dictionary<string, string>? _lastResourceStates;
+    private Task<View> _nextView;
+    private Task<Quorum>? _nextQuorumState;
+    private Task<ResourceTable>? _nextTable;
 
     /// <summary>Starts the view, quorum and resource watches.</summary>
     public StatusEvents(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         _context = context;
         _views = new WatchStream<View>(context, null, token => daemon.WatchViewsAsync(0, token), cancellationToken);
-        _verdicts = new WatchStream<Quorum>(context, null, token => daemon.WatchQuorumAsync(0, token), cancellationToken);
+        _quorumStates = new WatchStream<Quorum>(context, null, token => daemon.WatchQuorumAsync(0, token), cancellationToken);
         _tables = new WatchStream<ResourceTable>(context, null, daemon.Resources.WatchAsync, cancellationToken);
-        _view = _views.NextAsync();
-        _verdict = _verdicts.NextAsync();
-        _table = _tables.NextAsync();
+        _nextView = _views.NextAsync();
+        _nextQuorumState = _quorumStates.NextAsync();
+        _nextTable = _tables.NextAsync();
     }
 
     /// <summary>Waits for the next event and returns it as a line prefixed with the time of day.</summary>
@@ -36,23 +36,23 @@ internal sealed class StatusEvents : IAsyncDisposable
         string? line;
         while (!_lines.TryDequeue(out line))
         {
-            var arrived = await Task.WhenAny([_view, .. new Task?[] { _verdict, _table }.OfType<Task>()]);
-            if (arrived == _verdict)
+            var arrived = await Task.WhenAny([_nextView, .. new Task?[] { _nextQuorumState, _nextTable }.OfType<Task>()]);
+            if (arrived == _nextQuorumState)
             {
-                if (await OfferedAsync(_verdict) is { } verdict)
-                    _lines.Enqueue($"quorum {QuorumText.Line(verdict)}");
-                _verdict = _verdict.IsCompletedSuccessfully ? _verdicts.NextAsync() : null;
+                if (await AwaitOptionalAsync(_nextQuorumState) is { } quorumState)
+                    _lines.Enqueue($"quorum {QuorumFormatter.FormatLine(quorumState)}");
+                _nextQuorumState = _nextQuorumState.IsCompletedSuccessfully ? _quorumStates.NextAsync() : null;
             }
-            else if (arrived == _table)
+            else if (arrived == _nextTable)
             {
-                if (await OfferedAsync(_table) is { } table)
-                    AddWays(table);
-                _table = _table.IsCompletedSuccessfully ? _tables.NextAsync() : null;
+                if (await AwaitOptionalAsync(_nextTable) is { } table)
+                    AddResourceChanges(table);
+                _nextTable = _nextTable.IsCompletedSuccessfully ? _tables.NextAsync() : null;
             }
             else
             {
-                _lines.Enqueue(ViewText.Line(await _view));
-                _view = _views.NextAsync();
+                _lines.Enqueue(ViewFormatter.FormatLine(await _nextView));
+                _nextView = _views.NextAsync();
             }
         }
         return Escape.ForTerminal($"{_context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
@@ -61,32 +61,32 @@ internal sealed class StatusEvents : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _views.DisposeAsync();
-        await _verdicts.DisposeAsync();
+        await _quorumStates.DisposeAsync();
         await _tables.DisposeAsync();
     }
 
     // Returns null if the daemon does not support an optional watch or has closed it. The view watch alone is sufficient.
-    private static async Task<T?> OfferedAsync<T>(Task<T> pending) where T : class
+    private static async Task<T?> AwaitOptionalAsync<T>(Task<T> pending) where T : class
     {
         try
         {
             return await pending;
         }
-        catch (CliException unknown) when (unknown.Entry == ErrorCatalogue.NotOffered || unknown.Entry == ErrorCatalogue.StreamEnded)
+        catch (CliException unavailable) when (unavailable.Entry == ErrorCatalogue.Unsupported || unavailable.Entry == ErrorCatalogue.StreamEnded)
         {
             return null;
         }
     }
 
     // Queues a line for each resource whose state changed. The first table is only the baseline, because the screen already shows it.
-    private void AddWays(ResourceTable table)
+    private void AddResourceChanges(ResourceTable table)
     {
         if (!table.Quorate) return;   // Quorum loss has its own line, and a new view's members are about to exchange newer state.
-        var text = new ResourceText(table);
-        var phrases = table.Resources.ToDictionary(static resource => resource.Name, text.Phrase);
-        if (_phrases is { } earlier)
-            foreach (var resource in table.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != phrases[resource.Name]))
-                _lines.Enqueue(text.Sentence(resource));
-        _phrases = phrases;
+        var text = new ResourceFormatter(table);
+        var states = table.Resources.ToDictionary(static resource => resource.Name, text.FormatState);
+        if (_lastResourceStates is { } earlier)
+            foreach (var resource in table.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != states[resource.Name]))
+                _lines.Enqueue(text.Describe(resource));
+        _lastResourceStates = states;
     }
 }

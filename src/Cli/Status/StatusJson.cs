@@ -14,7 +14,7 @@ internal sealed class StatusJson(string socket)
     {
         json.WriteNumber("id", node.Node);
         json.WriteString("name", node.Name);
-        json.WriteString("state", Words.Of(node.State, socket));
+        json.WriteString("state", EnumNames.Format(node.State, socket));
         json.WriteString("absence", node.Absence);
         json.WriteNumber("votes", node.Votes);
         json.WriteString("version", node.Version);
@@ -28,7 +28,7 @@ internal sealed class StatusJson(string socket)
     public void WriteLinkFields(Utf8JsonWriter json, LinkStatus link)
     {
         json.WriteString("name", link.Name);
-        json.WriteString("state", Words.Of(link.State, socket));
+        json.WriteString("state", EnumNames.Format(link.State, socket));
         json.WriteNumber("rtt_us", link.RttUs);
         json.WriteNumber("loss", link.Loss);
         json.WriteBoolean("hears", link.Hears);
@@ -44,7 +44,7 @@ internal sealed class StatusJson(string socket)
     public void Write(Utf8JsonWriter json, GetStatusResponse status, ResourceTable resources)
     {
         json.WriteString("cluster", status.Cluster);
-        json.WriteString("state", Words.Of(status.State, socket));
+        json.WriteString("state", EnumNames.Format(status.State, socket));
         json.WriteStartObject("node");
         json.WriteNumber("id", status.Node);
         json.WriteString("name", status.NodeName);
@@ -68,10 +68,10 @@ internal sealed class StatusJson(string socket)
         json.WriteString("reason", status.QuorumReason);
         json.WriteEndObject();
         WriteNodes(json, status.Nodes);
-        var text = new ResourceText(resources);
-        json.WriteObjects("resources", resources.Resources, resource => text.WriteShort(json, resource));
-        text.WriteNodes(json);
-        json.WriteObjects("problems", ProblemList.Of(status).All, problem => ProblemText.WriteFields(json, problem));
+        var text = new ResourceFormatter(resources);
+        json.WriteObjects("resources", resources.Resources, resource => text.WriteSummaryFields(json, resource));
+        text.WriteNodeWarnings(json);
+        json.WriteObjects("problems", ProblemList.FromStatus(status).All, problem => ProblemFormatter.WriteFields(json, problem));
         json.WriteString("next_failure", status.NextFailure);
         json.WriteString("ring_state", status.RingState);
         json.WriteString("configuration_waits", status.ConfigurationWaits);

@@ -18,7 +18,7 @@ internal static class VersionCommand
         var command = new Command("version", "Show the version of mbr.") { json };
         command.SetAction(parse =>
         {
-            host.Out.WriteLine(parse.GetValue(json) ? JsonText.Object(Write) : $"mbr {Current} (.NET {Environment.Version})");
+            host.Out.WriteLine(parse.GetValue(json) ? JsonText.FormatObject(Write) : $"mbr {Current} (.NET {Environment.Version})");
             return ExitCode.Ok;
         });
         return command;

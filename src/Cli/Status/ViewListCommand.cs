@@ -16,11 +16,11 @@ internal static class ViewListCommand
         var count = new Option<int>("--count") { Description = "The maximum number of views to list.", HelpName = "N", DefaultValueFactory = static _ => 20 };
         return new Command("list", "List the recent membership views that this daemon retains, oldest first.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = Values.Within(parse, count, 1, CountMax);
+            var limit = OptionValues.RequireInRange(parse, count, 1, CountMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             var views = status.View is null ? [] : await ReadAsync(context, daemon, status.View, limit, cancellationToken);
-            context.Answer(json => json.WriteObjects("views", views, view => ViewText.WriteFields(json, view)), () => TableOf(views, status).ToScreen(host.Terminal));
+            context.WriteResult(json => json.WriteObjects("views", views, view => ViewFormatter.WriteFields(json, view)), () => CreateTable(views, status).ToScreen(host.Terminal));
             return ExitCode.Ok;
         });
     }
@@ -37,7 +37,7 @@ internal static class ViewListCommand
         {
             return await context.WithinTimeoutAsync("reading the views", token => CollectAsync(daemon, after, current.Revision, token), cancellationToken);
         }
-        catch (CliException notKept) when (notKept.Entry == ErrorCatalogue.NotFound)
+        catch (CliException notRetained) when (notRetained.Entry == ErrorCatalogue.NotFound)
         {
             return [current];
         }
@@ -55,18 +55,18 @@ internal static class ViewListCommand
         return views;
     }
 
-    private static Table TableOf(List<View> views, GetStatusResponse status)
+    private static Table CreateTable(List<View> views, GetStatusResponse status)
     {
         var table = new Table("VIEW", "ID", "KIND", "AGE", "MEMBERS", "JOINED", "LEFT");
         foreach (var view in views)
-            table.Row(
+            table.AddRow(
                 new Span(view.Number.ToString(System.Globalization.CultureInfo.InvariantCulture)),
                 new Span(view.Id),
                 new Span(view.Transitional ? "transitional" : "regular"),
-                new Span(Durations.Age((status.TNs - view.TNs) / 1_000_000)),
-                new Span(ViewText.Names(view.Members)),
-                new Span(ViewText.Names(view.Joined)),
-                new Span(ViewText.Names(view.Left)));
+                new Span(Durations.FormatAge((status.TNs - view.TNs) / 1_000_000)),
+                new Span(ViewFormatter.FormatMembers(view.Members)),
+                new Span(ViewFormatter.FormatMembers(view.Joined)),
+                new Span(ViewFormatter.FormatMembers(view.Left)));
         return table;
     }
 }

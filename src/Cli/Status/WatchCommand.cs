@@ -15,31 +15,31 @@ internal static class WatchCommand
         var count = new Option<long>("--count") { Description = "Stop after this many views (0: never).", HelpName = "N" };
         return new Command("watch", "Show the current view, then each new view and each new or resolved problem, until interrupted. With --json, only views are shown; use mbr status --watch --json to include problems.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = Values.Within(parse, count, 0, long.MaxValue);
+            var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             await using var views = new WatchStream<View>(context, "waiting for the current view", token => daemon.WatchViewsAsync(0, token), cancellationToken);
-            if (context.Json) await views.ShowAsync(limit, "view", ViewText.WriteFields, ViewText.Line, cancellationToken);
-            else await ShowAsync(context, daemon, views, limit, cancellationToken);
+            if (context.Json) await views.PrintAsync(limit, "view", ViewFormatter.WriteFields, ViewFormatter.FormatLine, cancellationToken);
+            else await PrintViewsAndProblemsAsync(context, daemon, views, limit, cancellationToken);
             return ExitCode.Ok;
         });
     }
 
-    private static async Task ShowAsync(CommandContext context, MembershipClient daemon, WatchStream<View> views, long limit, CancellationToken cancellationToken)
+    private static async Task PrintViewsAndProblemsAsync(CommandContext context, MembershipClient daemon, WatchStream<View> views, long limit, CancellationToken cancellationToken)
     {
-        var problems = new ProblemChanges();
+        var problems = new ProblemChangeTracker();
         try
         {
-            Tell(context, ViewText.Line(await views.NextAsync()));
+            PrintLine(context, ViewFormatter.FormatLine(await views.NextAsync()));
             var next = limit == 1 ? null : views.NextAsync();
             for (long shown = 1; next is not null;)
             {
-                foreach (var line in problems.Since(ProblemList.Of(await context.ReadStatusAsync(daemon, cancellationToken)))) Tell(context, line);
+                foreach (var line in problems.Update(ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)))) PrintLine(context, line);
                 if (await Task.WhenAny(next, Task.Delay(StatusCommand.RefreshInterval, context.Host.Time, cancellationToken)) != next)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
                     continue;
                 }
-                Tell(context, ViewText.Line(await next));
+                PrintLine(context, ViewFormatter.FormatLine(await next));
                 next = ++shown == limit ? null : views.NextAsync();
             }
         }
@@ -49,6 +49,6 @@ internal static class WatchCommand
         }
     }
 
-    private static void Tell(CommandContext context, string line) =>
-        context.Answer(static _ => { }, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {line}");
+    private static void PrintLine(CommandContext context, string line) =>
+        context.WriteResult(static _ => { }, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {line}");
 }

@@ -6,7 +6,7 @@ namespace Membership.Cli.Text;
 /// <summary>Parses and formats human-readable durations and sizes.</summary>
 internal static partial class Durations
 {
-    private static readonly Dictionary<string, long> Times = new()
+    private static readonly Dictionary<string, long> TicksPerUnit = new()
     {
         ["us"] = TimeSpan.TicksPerMicrosecond,
         ["ms"] = TimeSpan.TicksPerMillisecond,
@@ -18,18 +18,18 @@ internal static partial class Durations
         ["w"] = 7 * TimeSpan.TicksPerDay,
     };
 
-    private static readonly Dictionary<string, long> Sizes = new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
+    private static readonly Dictionary<string, long> BytesPerUnit = new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
 
     /// <summary>Parses a duration such as <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c> or <c>1w</c>. A number without a unit means seconds.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = TimeSpan.Zero;
-        var parts = PartStart().Split(text);
+        var parts = PartBoundaryPattern().Split(text);
         if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;   // Reject "1h30" rather than read it as 1 hour and 30 seconds.
         var total = 0L;
         foreach (var part in parts)
         {
-            if (!TryRead(part, NumberStyles.AllowDecimalPoint, Times, out var ticks) || ticks > (long.MaxValue / 2) - total) return false;
+            if (!TryParseWithUnit(part, NumberStyles.AllowDecimalPoint, TicksPerUnit, out var ticks) || ticks > (long.MaxValue / 2) - total) return false;
             total += ticks;
         }
 
@@ -38,12 +38,12 @@ internal static partial class Durations
     }
 
     [GeneratedRegex("(?<=[a-z])(?=[0-9])")]
-    private static partial Regex PartStart();
+    private static partial Regex PartBoundaryPattern();
 
     /// <summary>Parses a size such as <c>64</c>, <c>16KiB</c>, <c>1MiB</c>, <c>10kB</c> or <c>1MB</c> into bytes.</summary>
-    public static bool TryParseSize(string text, out long bytes) => TryRead(text, NumberStyles.None, Sizes, out bytes);
+    public static bool TryParseSize(string text, out long bytes) => TryParseWithUnit(text, NumberStyles.None, BytesPerUnit, out bytes);
 
-    private static bool TryRead(string text, NumberStyles style, Dictionary<string, long> units, out long value)
+    private static bool TryParseWithUnit(string text, NumberStyles style, Dictionary<string, long> units, out long value)
     {
         value = 0;
         var digits = text.AsSpan().TrimEnd("BKMdhikmsuw");
@@ -58,7 +58,7 @@ internal static partial class Durations
         : string.Create(CultureInfo.InvariantCulture, $"{duration.TotalSeconds:0.###}s");
 
     /// <summary>Formats an elapsed time in at most two units to fit a table column, such as <c>0.2s</c>, <c>14s</c>, <c>5m10s</c>, <c>3h12m</c> or <c>2d4h</c>.</summary>
-    public static string Age(long milliseconds)
+    public static string FormatAge(long milliseconds)
     {
         var age = TimeSpan.FromMilliseconds(Math.Max(0, milliseconds));
         return age switch

@@ -11,14 +11,14 @@ internal static class Escape
     {
         var clean = true;
         foreach (var rune in text.EnumerateRunes())
-            clean &= !IsHostile(rune);
+            clean &= !NeedsEscaping(rune);
         if (clean)
             return text;
 
         var escaped = new StringBuilder(text.Length + 16);
         foreach (var rune in text.EnumerateRunes())
         {
-            if (!IsHostile(rune))
+            if (!NeedsEscaping(rune))
                 escaped.Append(rune.ToString());
             else if (rune.Value <= 0xff)
                 escaped.Append(CultureInfo.InvariantCulture, $"\\x{rune.Value:x2}");
@@ -29,7 +29,7 @@ internal static class Escape
     }
 
     // EnumerateRunes returns U+FFFD for an unpaired surrogate.
-    private static bool IsHostile(Rune rune) => rune.Value == 0xfffd || Rune.GetUnicodeCategory(rune) is
+    private static bool NeedsEscaping(Rune rune) => rune.Value == 0xfffd || Rune.GetUnicodeCategory(rune) is
         UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or
         UnicodeCategory.ParagraphSeparator or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned;
 }

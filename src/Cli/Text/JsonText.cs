@@ -11,13 +11,13 @@ internal static class JsonText
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns one JSON object as a single line.</summary>
-    public static string Object(Action<Utf8JsonWriter> members)
+    public static string FormatObject(Action<Utf8JsonWriter> writeFields)
     {
         using var buffer = new MemoryStream();
         using (var json = new Utf8JsonWriter(buffer, Options))
         {
             json.WriteStartObject();
-            members(json);
+            writeFields(json);
             json.WriteEndObject();
         }
         return Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
@@ -32,17 +32,17 @@ internal static class JsonText
         json.WriteEndArray();
     }
 
-    /// <summary>Writes a named array of objects, calling <paramref name="members"/> to write the fields of each.</summary>
-    public static void WriteObjects<T>(this Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> members) =>
+    /// <summary>Writes a named array of objects, calling <paramref name="writeFields"/> to write the fields of each.</summary>
+    public static void WriteObjects<T>(this Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> writeFields) =>
         json.WriteArray(name, items, item =>
         {
             json.WriteStartObject();
-            members(item);
+            writeFields(item);
             json.WriteEndObject();
         });
 
     /// <summary>Writes a named object, or JSON null if the item is null.</summary>
-    public static void WriteObject<T>(this Utf8JsonWriter json, string name, T? item, Action<T> members) where T : class
+    public static void WriteObject<T>(this Utf8JsonWriter json, string name, T? item, Action<T> writeFields) where T : class
     {
         if (item is null)
         {
@@ -50,7 +50,7 @@ internal static class JsonText
             return;
         }
         json.WriteStartObject(name);
-        members(item);
+        writeFields(item);
         json.WriteEndObject();
     }
 }

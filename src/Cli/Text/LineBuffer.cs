@@ -43,7 +43,7 @@ internal sealed class LineBuffer : IDisposable
     }
 
     /// <summary>Adds a line of text, escaped for the terminal.</summary>
-    public void Text(string line) => _bytes.Write(Encoding.UTF8.GetBytes(Escape.ForTerminal(line) + "\n"));
+    public void AddTextLine(string line) => _bytes.Write(Encoding.UTF8.GetBytes(Escape.ForTerminal(line) + "\n"));
 
     /// <summary>Writes the buffered lines to the output.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)

@@ -7,6 +7,6 @@ internal static class NameList
     public const int Max = 6;
 
     /// <summary>Joins names with spaces and abbreviates a long list, as in <c>n1 n2 and 4 more</c>.</summary>
-    public static string Of(IReadOnlyList<string> names) =>
+    public static string Format(IReadOnlyList<string> names) =>
         string.Join(' ', names.Take(Max)) + (names.Count > Max ? $" and {names.Count - Max} more" : "");
 }

@@ -5,7 +5,7 @@ using Spectre.Console.Rendering;
 namespace Membership.Cli.Text;
 
 /// <summary>The semantic style of a piece of text, which selects its colour. The text must also be clear without colour.</summary>
-internal enum Tone
+internal enum TextStyle
 {
     /// <summary>Ordinary text, in the default colour.</summary>
     Normal,
@@ -29,22 +29,22 @@ internal readonly record struct Span
     /// <summary>Creates a span from <paramref name="text"/>, escaping it for the terminal.</summary>
     /// <param name="text">The text, which may be untrusted.</param>
     /// <param name="tone">The semantic style of the text.</param>
-    /// <param name="isWhole">True to prevent line wrapping inside the span, so that a command can be copied in one piece.</param>
-    public Span(string text, Tone tone = Tone.Normal, bool isWhole = false)
+    /// <param name="noWrap">True to prevent line wrapping inside the span, so that a command can be copied in one piece.</param>
+    public Span(string text, TextStyle tone = TextStyle.Normal, bool noWrap = false)
     {
         Text = Escape.ForTerminal(text);
-        Tone = tone;
-        IsWhole = isWhole;
+        TextStyle = tone;
+        NoWrap = noWrap;
     }
 
     /// <summary>The escaped text.</summary>
     public string Text { get; }
 
     /// <summary>The semantic style of the text.</summary>
-    public Tone Tone { get; }
+    public TextStyle TextStyle { get; }
 
     /// <summary>Whether the span must stay on one line.</summary>
-    public bool IsWhole { get; }
+    public bool NoWrap { get; }
 
     /// <summary>The display width in terminal cells.</summary>
     public int Width => System.Text.Ascii.IsValid(Text) ? Text.Length : new Segment(Text).CellCount();
@@ -63,37 +63,37 @@ internal sealed class Screen(Terminal terminal)
     public int Height => _lines.Count;
 
     /// <summary>Adds a line, wrapping it between words if it is wider than the terminal.</summary>
-    public void Line(params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans));
+    public void AddLine(params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans));
 
     /// <summary>Adds a line whose continuation lines are indented by <paramref name="indent"/> cells, if the terminal is wide enough for that.</summary>
-    public void Line(int indent, params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new Span(new string(' ', indent)) : null));
+    public void AddLine(int indent, params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new Span(new string(' ', indent)) : null));
 
-    /// <summary>Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="below"/> rows free at the bottom.</summary>
-    public void Latest(IEnumerable<IReadOnlyList<Span>> lines, int below)
+    /// <summary>Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="reservedRows"/> rows free at the bottom.</summary>
+    public void AddMostRecent(IEnumerable<IReadOnlyList<Span>> lines, int reservedRows)
     {
         var at = Height;
         foreach (var line in lines.Reverse().Select(line => Wrap(line)))
         {
-            if (Height + line.Count + below > Terminal.Height) return;
+            if (Height + line.Count + reservedRows > Terminal.Height) return;
             _lines.InsertRange(at, line);
         }
     }
 
     /// <summary>Appends another screen. If both do not fit on the terminal, the last lines of this screen are dropped.</summary>
-    public void Below(Screen other)
+    public void Append(Screen other)
     {
-        var room = Math.Max(0, Terminal.Height - other.Height);
-        if (Height > room) _lines.RemoveRange(room, Height - room);
+        var availableRows = Math.Max(0, Terminal.Height - other.Height);
+        if (Height > availableRows) _lines.RemoveRange(availableRows, Height - availableRows);
         _lines.AddRange(other._lines);
     }
 
     /// <summary>Adds a line, dropping parts from the right until it fits. The first part is always kept.</summary>
-    public void Fitted(params IReadOnlyList<IReadOnlyList<Span>> parts)
+    public void AddTruncatedLine(params IReadOnlyList<IReadOnlyList<Span>> parts)
     {
         var kept = parts.Count;
         while (kept > 1 && parts.Take(kept).Sum(static part => part.Sum(static span => span.Width)) > Terminal.Width)
             kept--;
-        Line([.. parts.Take(kept).SelectMany(static part => part)]);
+        AddLine([.. parts.Take(kept).SelectMany(static part => part)]);
     }
 
     /// <summary>Writes all lines, in colour if the terminal supports it.</summary>
@@ -115,7 +115,7 @@ internal sealed class Screen(Terminal terminal)
         foreach (var line in _lines)
         {
             foreach (var span in line)
-                console.Write(new Segments(span));
+                console.Write(new SpanRenderable(span));
             console.WriteLine();
         }
     }
@@ -129,28 +129,28 @@ internal sealed class Screen(Terminal terminal)
         return text.ToString();
     }
 
-    private List<IReadOnlyList<Span>> Wrap(IReadOnlyList<Span> spans, Span? below = null)
+    private List<IReadOnlyList<Span>> Wrap(IReadOnlyList<Span> spans, Span? continuationPrefix = null)
     {
         // Trim trailing spaces, which could otherwise wrap onto an extra line.
-        var whole = spans.ToList();
-        while (whole.Count > 0 && string.IsNullOrWhiteSpace(whole[^1].Text)) whole.RemoveAt(whole.Count - 1);
-        if (whole.Count > 0) whole[^1] = new Span(whole[^1].Text.TrimEnd(), whole[^1].Tone, whole[^1].IsWhole);
-        if (whole.Sum(static span => span.Width) <= Terminal.Width) return [whole];
+        var trimmed = spans.ToList();
+        while (trimmed.Count > 0 && string.IsNullOrWhiteSpace(trimmed[^1].Text)) trimmed.RemoveAt(trimmed.Count - 1);
+        if (trimmed.Count > 0) trimmed[^1] = new Span(trimmed[^1].Text.TrimEnd(), trimmed[^1].TextStyle, trimmed[^1].NoWrap);
+        if (trimmed.Sum(static span => span.Width) <= Terminal.Width) return [trimmed];
 
         var lines = new List<IReadOnlyList<Span>>();
-        var lead = below ?? Lead(whole[0]);
+        var prefix = continuationPrefix ?? GetContinuationPrefix(trimmed[0]);
         var (line, width, blanks) = (new List<Span>(), 0, 0);
-        foreach (var piece in whole.SelectMany(Pieces))
+        foreach (var piece in trimmed.SelectMany(SplitIntoWords))
         {
             if (string.IsNullOrWhiteSpace(piece.Text))
             {
                 blanks += piece.Width;   // Written only if a word follows on the same line.
                 continue;
             }
-            if (width + blanks + piece.Width > Terminal.Width && width > lead.Width)
+            if (width + blanks + piece.Width > Terminal.Width && width > prefix.Width)
             {
                 lines.Add(line);
-                (line, width, blanks) = ([lead], lead.Width, 0);
+                (line, width, blanks) = ([prefix], prefix.Width, 0);
             }
             line.Add(new Span(new string(' ', blanks)));
             line.Add(piece);
@@ -161,35 +161,35 @@ internal sealed class Screen(Terminal terminal)
     }
 
     // Builds the prefix of continuation lines from the symbols before the first word. A vertical bar is repeated; other symbols become spaces.
-    private static Span Lead(Span first) =>
-        new(string.Concat(first.Text.TakeWhile(static sign => !char.IsLetterOrDigit(sign)).Select(static sign => sign is '│' or '|' ? sign : ' ')), first.Tone);
+    private static Span GetContinuationPrefix(Span first) =>
+        new(string.Concat(first.Text.TakeWhile(static character => !char.IsLetterOrDigit(character)).Select(static character => character is '│' or '|' ? character : ' ')), first.TextStyle);
 
     // Splits a span into words and runs of spaces, each with the span's tone.
-    private static IEnumerable<Span> Pieces(Span span)
+    private static IEnumerable<Span> SplitIntoWords(Span span)
     {
-        if (span.IsWhole) yield return span;
-        for (var (at, end) = (0, 0); at < span.Text.Length && !span.IsWhole; at = end)
+        if (span.NoWrap) yield return span;
+        for (var (at, end) = (0, 0); at < span.Text.Length && !span.NoWrap; at = end)
         {
             var isBlank = span.Text[at] == ' ';
             while (end < span.Text.Length && span.Text[end] == ' ' == isBlank) end++;
-            yield return new Span(span.Text[at..end], span.Tone);
+            yield return new Span(span.Text[at..end], span.TextStyle);
         }
     }
 
     // Spectre's own widgets would measure and wrap the text again, whereas a raw segment is drawn unchanged.
-    private sealed class Segments(Span span) : IRenderable
+    private sealed class SpanRenderable(Span span) : IRenderable
     {
         public Measurement Measure(RenderOptions options, int maxWidth) => new(span.Width, span.Width);
 
-        public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new Segment(span.Text, StyleOf(span.Tone))];
+        public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new Segment(span.Text, GetStyle(span.TextStyle))];
 
         // Uses the fixed 256-colour palette. A terminal's standard yellow is unreadable on white, but these colours work on white and on black.
-        private static Style StyleOf(Tone tone) => tone switch
+        private static Style GetStyle(TextStyle tone) => tone switch
         {
-            Tone.Good => new Style(Color.FromInt32(28)),
-            Tone.Warning => new Style(Color.FromInt32(130)),
-            Tone.Bad => new Style(Color.FromInt32(196), decoration: Decoration.Bold),
-            Tone.Dim => new Style(decoration: Decoration.Dim),
+            TextStyle.Good => new Style(Color.FromInt32(28)),
+            TextStyle.Warning => new Style(Color.FromInt32(130)),
+            TextStyle.Bad => new Style(Color.FromInt32(196), decoration: Decoration.Bold),
+            TextStyle.Dim => new Style(decoration: Decoration.Dim),
             _ => Style.Plain,
         };
     }

@@ -44,7 +44,7 @@ internal sealed unsafe class StandardOutput : Stream
             {
                 var written = Posix.Write(Descriptor, bytes + done, (nuint)(buffer.Length - done));
                 if (written >= 0) done += (int)written;
-                else if (Posix.Errno == WouldBlock) WaitForRoom();
+                else if (Posix.Errno == WouldBlock) WaitUntilWritable();
                 else if (Posix.Errno == BrokenPipe) throw new BrokenPipeException();
                 else if (Posix.Errno != Posix.Eintr) throw new IOException(Marshal.GetPInvokeErrorMessage(Posix.Errno));
             }
@@ -58,7 +58,7 @@ internal sealed unsafe class StandardOutput : Stream
     public override void SetLength(long value) => throw new NotSupportedException("standard output has no length");
 
     // Waits until the descriptor is writable. Needed when another process that shares the terminal or pipe has made it non-blocking.
-    private static void WaitForRoom()
+    private static void WaitUntilWritable()
     {
         var wait = new Posix.PollEntry { Descriptor = Descriptor, Events = PollOut };
         _ = Posix.Poll(&wait, 1, -1); // Ignore the result; the next write reports any error.

@@ -4,7 +4,7 @@ namespace Membership.Cli.Text;
 internal sealed record Symbols(string Dot, string Triangle, string Cross, string Bar, string Corner, string Separator, string Micro)
 {
     /// <summary>Returns the symbols that the terminal can display.</summary>
-    public static Symbols Of(Terminal terminal) => terminal.HasUnicode
+    public static Symbols ForTerminal(Terminal terminal) => terminal.HasUnicode
         ? new Symbols("●", "▲", "✖", "│", "└", "·", "µs")
         : new Symbols("*", "!", "x", "|", "`-", "-", "us");
 }

@@ -10,7 +10,7 @@ internal sealed class Table(params IReadOnlyList<string> headings)
     private readonly List<IReadOnlyList<Span>> _rows = [];
 
     /// <summary>Adds a row. Missing trailing cells are left empty.</summary>
-    public void Row(params IReadOnlyList<Span> cells) => _rows.Add(cells);
+    public void AddRow(params IReadOnlyList<Span> cells) => _rows.Add(cells);
 
     /// <summary>Creates a screen that contains only this table.</summary>
     public Screen ToScreen(Terminal terminal)
@@ -23,17 +23,17 @@ internal sealed class Table(params IReadOnlyList<string> headings)
     /// <summary>Adds the table to a screen.</summary>
     public void WriteTo(Screen screen)
     {
-        var widths = Widths();
+        var widths = MeasureColumns();
         var columns = headings.Count;
         while (columns > 1 && Indent.Length + widths.Take(columns).Sum() + (Gap * (columns - 1)) > screen.Terminal.Width)
             columns--;
 
-        screen.Line(Layout([.. headings.Select(static heading => new Span(heading, Tone.Dim))], widths, columns));
+        screen.AddLine(LayOutRow([.. headings.Select(static heading => new Span(heading, TextStyle.Dim))], widths, columns));
         foreach (var row in _rows)
-            screen.Line(Layout(row, widths, columns));
+            screen.AddLine(LayOutRow(row, widths, columns));
     }
 
-    private int[] Widths()
+    private int[] MeasureColumns()
     {
         var widths = headings.Select(static heading => new Span(heading).Width).ToArray();
         foreach (var row in _rows)
@@ -42,7 +42,7 @@ internal sealed class Table(params IReadOnlyList<string> headings)
         return widths;
     }
 
-    private static List<Span> Layout(IReadOnlyList<Span> cells, int[] widths, int columns)
+    private static List<Span> LayOutRow(IReadOnlyList<Span> cells, int[] widths, int columns)
     {
         var line = new List<Span> { new(Indent) };
         for (var column = 0; column < Math.Min(columns, cells.Count); column++)

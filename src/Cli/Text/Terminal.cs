@@ -16,18 +16,18 @@ internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool Has
     public static Terminal Plain { get; } = new(UnlimitedWidth, IsLive: false, HasColour: false, HasUnicode: true);
 
     /// <summary>Detects the capabilities of this process's standard output.</summary>
-    public static Terminal OfThisProcess(Func<string, string?> environment)
+    public static Terminal Detect(Func<string, string?> environment)
     {
-        var terminal = Of(Console.IsOutputRedirected, UnlimitedWidth, environment);
-        return Console.IsOutputRedirected ? terminal : terminal.Resized();
+        var terminal = Create(Console.IsOutputRedirected, UnlimitedWidth, environment);
+        return Console.IsOutputRedirected ? terminal : terminal.WithCurrentSize();
     }
 
     /// <summary>Returns a copy with the current size of the terminal window.</summary>
-    public Terminal Resized() =>
-        this with { Width = Math.Max(Size(static () => Console.WindowWidth) ?? UnlimitedWidth, WidthMin), Height = Size(static () => Console.WindowHeight) - 1 ?? int.MaxValue };
+    public Terminal WithCurrentSize() =>
+        this with { Width = Math.Max(TryGetSize(static () => Console.WindowWidth) ?? UnlimitedWidth, WidthMin), Height = TryGetSize(static () => Console.WindowHeight) - 1 ?? int.MaxValue };
 
     /// <summary>Derives the capabilities from the redirection state, the width and the variables TERM, NO_COLOR, LC_ALL, LC_CTYPE and LANG.</summary>
-    public static Terminal Of(bool redirected, int width, Func<string, string?> environment)
+    public static Terminal Create(bool redirected, int width, Func<string, string?> environment)
     {
         var dumb = environment("TERM") is null or "" or "dumb";
         var live = !redirected && !dumb;
@@ -44,11 +44,11 @@ internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool Has
     }
 
     // Returns null if the terminal does not report its size.
-    private static int? Size(Func<int> ask)
+    private static int? TryGetSize(Func<int> readSize)
     {
         try
         {
-            return ask() is > 0 and var size ? size : null;
+            return readSize() is > 0 and var size ? size : null;
         }
         catch (IOException)
         {

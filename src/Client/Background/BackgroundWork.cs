@@ -30,7 +30,7 @@ internal static class BackgroundWork
     });
 
     /// <summary>Reports to telemetry an exception that has no caller to receive it.</summary>
-    public static void Report(Exception failure) => ClientTelemetry.BackgroundFailed(failure);
+    public static void Report(Exception failure) => ClientTelemetry.RecordBackgroundFailure(failure);
 
     /// <summary>
     /// Marks a task that its caller may stop awaiting after a timeout or another reported error. A later failure of the task is only a

@@ -32,10 +32,10 @@ internal sealed class CallbackThreads
         if (sources.Count == 0) return Task.CompletedTask;
         var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var running = sources.Count;
-        new CallbackThreads(sources.Select(CancellationOf)).StartThread();
+        new CallbackThreads(sources.Select(CreateCancelAction)).StartThread();
         return finished.Task;
 
-        Action CancellationOf(CancellationTokenSource source) => () =>
+        Action CreateCancelAction(CancellationTokenSource source) => () =>
         {
             BackgroundWork.Run(source.Cancel);
             if (Interlocked.Decrement(ref running) == 0) finished.SetResult();
@@ -45,14 +45,14 @@ internal sealed class CallbackThreads
     /// <summary>Starts a worker thread. At the process's thread limit it runs the callbacks on the calling thread, because a lost lease must always be reported.</summary>
     private void StartThread()
     {
-        if (!TryStartThread()) Work();
+        if (!TryStartThread()) RunCallbacks();
     }
 
     private bool TryStartThread()
     {
         try
         {
-            new Thread(Work) { IsBackground = true, Name = "membership callback" }.UnsafeStart();
+            new Thread(RunCallbacks) { IsBackground = true, Name = "membership callback" }.UnsafeStart();
             return true;
         }
         catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
@@ -62,7 +62,7 @@ internal sealed class CallbackThreads
         }
     }
 
-    private void Work()
+    private void RunCallbacks()
     {
         while (TakeNext(out var spares) is { } callback)
         {

@@ -79,7 +79,7 @@ internal sealed class TimerThread : TimeProvider
                     return true;
                 }
 
-                (timer.DueAt, timer.Period) = (After(Now, dueTime), period);
+                (timer.DueAt, timer.Period) = (AddSaturating(Now, dueTime), period);
                 _armed.Add(timer);
                 if (timer.DueAt >= _wakeAt) return true;
                 _wakeAt = timer.DueAt;
@@ -97,7 +97,7 @@ internal sealed class TimerThread : TimeProvider
             }
         }
 
-        private static long After(long now, TimeSpan delay) => now + Math.Min(delay.Ticks, Never - now);
+        private static long AddSaturating(long now, TimeSpan delay) => now + Math.Min(delay.Ticks, Never - now);
 
         private void Run()
         {
@@ -136,7 +136,7 @@ internal sealed class TimerThread : TimeProvider
                 if (timer.DueAt <= now)
                 {
                     due.Add(timer);
-                    timer.DueAt = timer.Period > TimeSpan.Zero ? After(now, timer.Period) : Never;
+                    timer.DueAt = timer.Period > TimeSpan.Zero ? AddSaturating(now, timer.Period) : Never;
                 }
 
                 _wakeAt = Math.Min(_wakeAt, timer.DueAt);

@@ -6,24 +6,24 @@ namespace Membership.Client;
 /// <param name="count">The number of following messages.</param>
 internal struct FollowingMessages(GroupUpdate.Message first, byte[] fields, int count)
 {
-    private int _at;
+    private int _offset;
     private uint _read;
 
     /// <summary>The number of messages not yet read.</summary>
     public readonly int Count => count - (int)_read;
 
     /// <summary>The bytes of the receive window that the unread messages occupy.</summary>
-    public readonly int Bytes => Count == 0 ? 0 : fields.Length - _at;
+    public readonly int Bytes => Count == 0 ? 0 : fields.Length - _offset;
 
     /// <summary>Returns the next message. Call only while unread messages remain.</summary>
     public GroupUpdate.Message Next()
     {
-        ReadOnlySpan<byte> rest = fields.AsSpan(_at);
-        int size = MessageRun.TakeFollowing(ref rest).Length;
-        _at = fields.Length - rest.Length;
+        ReadOnlySpan<byte> rest = fields.AsSpan(_offset);
+        int size = MessageBatch.TakeFollowing(ref rest).Length;
+        _offset = fields.Length - rest.Length;
         _read++;
         var position = first.Position with { Index = first.Position.Index + _read };
-        return new GroupUpdate.Message(first.Sender, fields.AsMemory(_at - size, size), position, first.Level, first.Counter + _read, first.ViewNumber, first.DeliveredAtNs)
+        return new GroupUpdate.Message(first.Sender, fields.AsMemory(_offset - size, size), position, first.Level, first.Counter + _read, first.ViewNumber, first.DeliveredAtNs)
         {
             StreamPosition = first.StreamPosition + _read,
             Size = (uint)size,

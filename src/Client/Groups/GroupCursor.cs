@@ -14,13 +14,13 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
     public ulong Position { get; private set; } = options.AfterPosition;
 
     /// <summary>The incarnation id of the daemon that issued the position. Empty until known.</summary>
-    public string Boot { get; private set; } = options.Boot;
+    public string IncarnationId { get; private set; } = options.Boot;
 
     /// <summary>Creates the request for a new stream and clears the cached ring id, which a new stream sends again.</summary>
     public WatchGroupRequest NextRequest()
     {
         (_ringId, _isFirst) = ("", true);
-        return new WatchGroupRequest { Group = group, Payloads = !options.HeadersOnly, AfterPosition = Position, Boot = Boot };
+        return new WatchGroupRequest { Group = group, Payloads = !options.HeadersOnly, AfterPosition = Position, Boot = IncarnationId };
     }
 
     /// <summary>Returns the new updates with omitted fields filled in. Throws if there is a gap before them.</summary>
@@ -34,11 +34,11 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
             if (groupEvent.EventCase is GroupEvent.EventOneofCase.Cut)
             {
                 if (accepted.Count > 0) _pendingCut = groupEvent.Cut;
-                else throw CutException(groupEvent.Cut);
+                else throw CreateDisconnectException(groupEvent.Cut);
                 break;
             }
             bool hasHash = groupEvent.EventCase is GroupEvent.EventOneofCase.Message && hashes < response.Sha256.Count;
-            if (UpdateOf(groupEvent, hasHash ? response.Sha256[hashes++].Memory : default) is not { } update) continue;
+            if (ToUpdate(groupEvent, hasHash ? response.Sha256[hashes++].Memory : default) is not { } update) continue;
             bool isBeginning = !_hasBegun && Position == 0;
             _hasBegun = true;
             if (!isBeginning && update.StreamPosition <= Position) continue;
@@ -50,20 +50,20 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
     }
 
     /// <summary>Throws if the daemon disconnected the watch after the updates just returned.</summary>
-    public void ThrowIfCut()
+    public void ThrowIfDisconnected()
     {
-        if (_pendingCut is { } cut) throw CutException(cut);
+        if (_pendingCut is { } cut) throw CreateDisconnectException(cut);
     }
 
-    private GroupUpdate? UpdateOf(GroupEvent groupEvent, ReadOnlyMemory<byte> sha256)
+    private GroupUpdate? ToUpdate(GroupEvent groupEvent, ReadOnlyMemory<byte> sha256)
     {
         switch (groupEvent.EventCase)
         {
             case GroupEvent.EventOneofCase.Membership:
-                return GroupEvents.Changed(groupEvent, default);
+                return GroupEvents.ToMembersChanged(groupEvent, default);
             case GroupEvent.EventOneofCase.Message:
                 if (groupEvent.Message.RingId.Length > 0) _ringId = groupEvent.Message.RingId;
-                return GroupEvents.Delivered(groupEvent, _ringId, sha256);
+                return GroupEvents.ToMessage(groupEvent, _ringId, sha256);
             default:
                 return null;   // An unknown event type from a newer daemon.
         }
@@ -78,11 +78,11 @@ internal sealed class GroupCursor(string group, GroupWatchOptions options)
         if (isFirst && _hasBegun && Position == 0)
             throw new SubscriptionCutException(0, 0, $"The connection was lost before the daemon had assigned a position to resume from. The watch of group {group} missed the events since then.");
         if (response.Boot.Length == 0) return;
-        if (Boot.Length > 0 && Boot != response.Boot)
+        if (IncarnationId.Length > 0 && IncarnationId != response.Boot)
             throw new SubscriptionCutException(0, Position, $"The daemon restarted. This watch missed the events after position {Position} of the previous run.");
-        Boot = response.Boot;
+        IncarnationId = response.Boot;
     }
 
-    private SubscriptionCutException CutException(Cut cut) =>
+    private SubscriptionCutException CreateDisconnectException(Cut cut) =>
         new(cut.Resume, Position, $"The daemon disconnected the watch of group {group} after position {Position}: {cut.Reason}");
 }

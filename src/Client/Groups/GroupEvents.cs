@@ -7,7 +7,7 @@ internal static class GroupEvents
 {
     /// <param name="groupEvent">A membership event.</param>
     /// <param name="self">This client's member identity, or the default value for a watch.</param>
-    public static GroupUpdate.MembersChanged Changed(GroupEvent groupEvent, Member self)
+    public static GroupUpdate.MembersChanged ToMembersChanged(GroupEvent groupEvent, Member self)
     {
         var membership = groupEvent.Membership;
         return new GroupUpdate.MembersChanged(
@@ -25,7 +25,7 @@ internal static class GroupEvents
     /// <param name="groupEvent">A message event.</param>
     /// <param name="ringId">The id of the ring that ordered the message.</param>
     /// <param name="sha256">The hash sent instead of the payload, or empty if the payload is included.</param>
-    public static GroupUpdate.Message Delivered(GroupEvent groupEvent, string ringId, ReadOnlyMemory<byte> sha256 = default)
+    public static GroupUpdate.Message ToMessage(GroupEvent groupEvent, string ringId, ReadOnlyMemory<byte> sha256 = default)
     {
         var message = groupEvent.Message;
         return new GroupUpdate.Message(

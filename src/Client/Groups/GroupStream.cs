@@ -5,10 +5,10 @@ namespace Membership.Client;
 
 /// <summary>The single stream that carries all of a client's groups. After a lost connection it reconnects and rejoins them.</summary>
 /// <remarks>The stream opens with the first join. <see cref="GroupConnection"/> dispatches responses, and this class reports connection losses.</remarks>
-internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, MembershipClientOptions options, Func<Random> random) : IAsyncDisposable
+internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, MembershipClientOptions options, Func<Random> random) : IAsyncDisposable
 {
     /// <summary>The delay before a small amount of credit is returned. Such credit only shows that the client is reading, and each one wakes four threads that compete with a single message.</summary>
-    private static readonly TimeSpan SettleAfter = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CreditFlushDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<uint, ProcessGroup> _groups = [];
@@ -20,14 +20,14 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     private uint _lastHandle;
     private long _messageBytesMax = long.MaxValue;
     private bool _isClosed;
-    private ITimer? _settling;
-    private int _isSettlingDue;
+    private ITimer? _creditFlushTimer;
+    private int _isCreditFlushScheduled;
     private bool _wasOpen;   // This field and those below are used only by the connection loop.
-    private string _boot = "";
+    private string _incarnationId = "";
     private ulong _position;
     private bool _callbackThrew;
 
-    public int OnTheirWay => _outbox.AcceptedCount;
+    public int OutstandingCount => _outbox.AcceptedCount;
 
     public long BytesUnread => _window.Unread;
 
@@ -35,16 +35,16 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     {
         cancellationToken.ThrowIfCancellationRequested();
         var joining = Register(name, group);
-        var patience = Delays.Sum(options.ConnectFor, options.CallTimeout);
+        var timeout = Delays.Sum(options.ConnectFor, options.CallTimeout);
         try
         {
-            await joining.Joined.WaitAsync(patience, options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await joining.Joined.WaitAsync(timeout, options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return joining;
         }
         catch (TimeoutException slow)
         {
             await joining.DisposeAsync().ConfigureAwait(false);
-            throw new MembershipException(MembershipReason.TimedOut, $"Joining {name}: no response within {patience.TotalMilliseconds} ms.", slow);
+            throw new MembershipException(MembershipReason.TimedOut, $"Joining {name}: no response within {timeout.TotalMilliseconds} ms.", slow);
         }
         catch
         {
@@ -54,7 +54,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     }
 
     /// <summary>Copies a payload for sending. Uses a pooled buffer only if the fast path is available, because only the fast path returns buffers.</summary>
-    public ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> payload) => lanes is null ? Payloads.Copy(payload) : Payloads.Rent(payload);
+    public ReadOnlyMemory<byte> CopyPayload(ReadOnlySpan<byte> payload) => fastPath is null ? Payloads.Copy(payload) : Payloads.Rent(payload);
 
     /// <summary>Queues a group message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if it cannot be sent.</summary>
     /// <remarks>Does not take the session's lock, which the dispatcher holds for a whole batch of messages.</remarks>
@@ -70,7 +70,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         _outbox.Add(send);
         // If the group ended concurrently, it may have failed its pending messages before this one was added.
         if (group.Stage is GroupStage.Ended && _outbox.TryWithdraw(send)) ThrowIfEnded(group);
-        _connection?.Wake();
+        _connection?.SignalWriter();
     }
 
     /// <summary>Abandons a pending send. Returns true if the message was not sent and never will be.</summary>
@@ -84,8 +84,8 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     public void OnRead(long cost, int connection)
     {
         if (cost == 0) return;
-        if (_window.OnRead(cost, connection)) _connection?.Wake();
-        else if (Volatile.Read(ref _isSettlingDue) == 0 && Interlocked.Exchange(ref _isSettlingDue, 1) == 0) SettleLater();
+        if (_window.OnRead(cost, connection)) _connection?.SignalWriter();
+        else if (Volatile.Read(ref _isCreditFlushScheduled) == 0 && Interlocked.Exchange(ref _isCreditFlushScheduled, 1) == 0) ScheduleCreditFlush();
     }
 
     /// <summary>Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.Left"/> will complete.</summary>
@@ -93,16 +93,16 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     {
         lock (_gate)
         {
-            bool isIn = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted && _connection is { IsOpen: true };   // An open connection has sent a join for every group in these stages.
-            if (!isIn) return false;
+            bool isMember = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted && _connection is { IsOpen: true };   // An open connection has sent a join for every group in these stages.
+            if (!isMember) return false;
             group.Stage = GroupStage.Leaving;
-            _connection!.Control(new GroupRequest { Leave = new LeaveGroup { Handle = group.Handle } });
+            _connection!.SendControlRequest(new GroupRequest { Leave = new LeaveGroup { Handle = group.Handle } });
             return true;
         }
     }
 
     /// <summary>Dispatches updates to their groups in stream order, and adds the groups whose readers must be woken to <paramref name="woken"/>.</summary>
-    public void Give(List<(uint Handle, Arrival Arrival)> arrivals, HashSet<ProcessGroup> woken)
+    public void DispatchUpdates(List<(uint Handle, QueuedUpdate Arrival)> arrivals, HashSet<ProcessGroup> woken)
     {
         lock (_gate)
         {
@@ -117,7 +117,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     }
 
     /// <summary>Ends a group because the daemon rejected this client's join.</summary>
-    public void Refuse(uint handle, MembershipReason reason, GroupRefused refused)
+    public void OnJoinRejected(uint handle, MembershipReason reason, GroupRefused refused)
     {
         lock (_gate)
         {
@@ -131,7 +131,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         lock (_gate) return _groups.GetValueOrDefault(handle);
     }
 
-    public void Forget(ProcessGroup group)
+    public void Unregister(ProcessGroup group)
     {
         lock (_gate) _groups.Remove(group.Handle);
     }
@@ -144,7 +144,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         {
             if (_isClosed) return;
             _isClosed = true;
-            _settling?.Dispose();
+            _creditFlushTimer?.Dispose();
             groups = [.. _groups.Values];
         }
         await Task.WhenAll(groups.Select(group => group.DisposeAsync().AsTask())).ConfigureAwait(false);
@@ -160,21 +160,21 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
         _closing.Dispose();
     }
 
-    private void SettleLater()
+    private void ScheduleCreditFlush()
     {
         lock (_gate)
         {
             if (_isClosed) return;
-            _settling ??= options.TimeProvider.CreateTimer(static session => ((GroupStream)session!).Settle(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-            _settling.Change(SettleAfter, Timeout.InfiniteTimeSpan);
+            _creditFlushTimer ??= options.TimeProvider.CreateTimer(static session => ((GroupStream)session!).FlushCredit(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _creditFlushTimer.Change(CreditFlushDelay, Timeout.InfiniteTimeSpan);
         }
     }
 
-    private void Settle()
+    private void FlushCredit()
     {
-        Volatile.Write(ref _isSettlingDue, 0);
-        _window.Settle();
-        _connection?.Wake();
+        Volatile.Write(ref _isCreditFlushScheduled, 0);
+        _window.RequestCreditFlush();
+        _connection?.SignalWriter();
     }
 
     private static void ThrowIfEnded(ProcessGroup group)
@@ -195,7 +195,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
             var joining = new ProcessGroup(this, _lastHandle, name, group, options);
             _groups.Add(joining.Handle, joining);
             if (_running.IsCompleted) _running = RunAsync();
-            else if (_connection is { IsOpen: true } open) open.Control(new GroupRequest { Join = joining.JoinRequest() });
+            else if (_connection is { IsOpen: true } open) open.SendControlRequest(new GroupRequest { Join = joining.JoinRequest() });
             return joining;
         }
     }
@@ -205,56 +205,56 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     {
         await Task.Yield();   // The caller holds the lock, so continue asynchronously.
         _callbackThrew = false;
-        var reconnect = new Reconnect(options, random());
+        var reconnect = new ReconnectPolicy(options, random());
         long started = options.TimeProvider.GetTimestamp();
         while (true)
         {
             var failure = await ServeConnectionAsync(reconnect).ConfigureAwait(false);
-            if (_wasOpen) ClientTelemetry.Lost(failure.Reason);
+            if (_wasOpen) ClientTelemetry.RecordSessionLost(failure.Reason);
             var retry = failure.Reason is MembershipReason.CutOff ? MembershipReason.Unavailable : failure.Reason;
             var pause = _closing.IsCancellationRequested || _callbackThrew ? null : reconnect.OnFailed(options.TimeProvider.GetElapsedTime(started), retry);
-            if (!Interrupt(failure, isFinal: pause is null) || pause is not { } wait) return;
-            if (Tell(new ConnectionState(false, failure, wait)) is { } untold)
+            if (!InterruptGroups(failure, isFinal: pause is null) || pause is not { } wait) return;
+            if (NotifyConnectionChanged(new ConnectionState(false, failure, wait)) is { } callbackFailure)
             {
-                Interrupt(untold, isFinal: true);
+                InterruptGroups(callbackFailure, isFinal: true);
                 return;
             }
             try
             {
                 await Task.Delay(wait, options.TimeProvider, _closing.Token).ConfigureAwait(false);
-                await _window.WaitForRoomAsync().WaitAsync(_closing.Token).ConfigureAwait(false);
+                await _window.WaitForCapacityAsync().WaitAsync(_closing.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
-                Interrupt(failure, isFinal: true);
+                InterruptGroups(failure, isFinal: true);
                 return;
             }
         }
     }
 
     /// <summary>Runs one connection and returns the reason why it ended.</summary>
-    private async Task<MembershipException> ServeConnectionAsync(Reconnect reconnect)
+    private async Task<MembershipException> ServeConnectionAsync(ReconnectPolicy reconnect)
     {
         _wasOpen = false;
         var reader = new SessionReader(this, _outbox, _window);
-        var connection = new GroupConnection(calls, lanes, options, _outbox, _window, reader);
+        var connection = new GroupConnection(calls, fastPath, options, _outbox, _window, reader);
         try
         {
             lock (_gate) _connection = connection;
             var opened = await connection.OpenAsync(_closing.Token).ConfigureAwait(false);
-            _boot = opened.Boot;
+            _incarnationId = opened.Boot;
             reconnect.OnConnected();
-            if (Tell(new ConnectionState(true, null, TimeSpan.Zero)) is { } untold) return untold;
+            if (NotifyConnectionChanged(new ConnectionState(true, null, TimeSpan.Zero)) is { } callbackFailure) return callbackFailure;
             lock (_gate)
             {
                 Volatile.Write(ref _messageBytesMax, opened.MessageBytesMax == 0 ? long.MaxValue : (long)Math.Min(opened.MessageBytesMax, long.MaxValue));
                 _outbox.OnOpened(opened.SendWindow);
                 foreach (var group in _groups.Values.Where(group => group.Stage is GroupStage.Joining or GroupStage.Interrupted))
-                    connection.Control(new GroupRequest { Join = group.JoinRequest() });
+                    connection.SendControlRequest(new GroupRequest { Join = group.JoinRequest() });
                 connection.Start();
             }
             _wasOpen = true;
-            ClientTelemetry.Opened();
+            ClientTelemetry.RecordSessionOpened();
             return await connection.ReadAsync(_closing.Token).ConfigureAwait(false);
         }
         catch (RpcException broken)
@@ -279,7 +279,7 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     }
 
     /// <summary>Invokes the ConnectionChanged callback. Returns an error if it threw; the caller then ends all groups, because the application can no longer be notified of their state.</summary>
-    private MembershipException? Tell(ConnectionState state)
+    private MembershipException? NotifyConnectionChanged(ConnectionState state)
     {
         try
         {
@@ -294,14 +294,14 @@ internal sealed class GroupStream(CallInvoker calls, LaneAddress? lanes, Members
     }
 
     /// <summary>Notifies all groups of a lost connection. Returns false if no new connection is needed.</summary>
-    private bool Interrupt(MembershipException cause, bool isFinal)
+    private bool InterruptGroups(MembershipException cause, bool isFinal)
     {
         lock (_gate)
         {
             foreach (var group in _groups.Values)
             {
                 if (isFinal) group.End(cause);
-                else group.OnInterrupted(new GroupUpdate.Interrupted(cause) { StreamPosition = _position, Boot = _boot });
+                else group.OnInterrupted(new GroupUpdate.Interrupted(cause) { StreamPosition = _position, Boot = _incarnationId });
             }
             if (isFinal || _wasOpen) _outbox.FailAll(cause);   // Messages queued while disconnected stay queued until the daemon is back.
             bool isNeeded = !isFinal && !_isClosed && _groups.Values.Any(static group => group.Stage is not GroupStage.Ended);

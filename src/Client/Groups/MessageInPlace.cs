@@ -10,16 +10,16 @@ namespace Membership.Client;
 /// </example>
 public readonly ref struct MessageInPlace
 {
-    private readonly ref readonly MessageHead _first;
-    private readonly uint _behind;
+    private readonly ref readonly GroupMessageHeader _first;
+    private readonly uint _offset;
 
     /// <param name="first">The header of the first message in the event.</param>
-    /// <param name="behind">This message's offset from the first message.</param>
+    /// <param name="offset">This message's offset from the first message.</param>
     /// <param name="payload">This message's payload.</param>
-    internal MessageInPlace(ref readonly MessageHead first, uint behind, ReadOnlySpan<byte> payload)
+    internal MessageInPlace(ref readonly GroupMessageHeader first, uint offset, ReadOnlySpan<byte> payload)
     {
         _first = ref first;
-        _behind = behind;
+        _offset = offset;
         Payload = payload;
     }
 
@@ -30,13 +30,13 @@ public readonly ref struct MessageInPlace
     public Member Sender => _first.Sender;
 
     /// <summary>The message's position in the total order.</summary>
-    public OrderPosition Position => _first.Position with { Index = _first.Position.Index + _behind };
+    public OrderPosition Position => _first.Position with { Index = _first.Position.Index + _offset };
 
     /// <summary>The delivery guarantee with which the message was delivered.</summary>
     public DeliveryLevel Level => _first.Level;
 
     /// <summary>The sending daemon's message counter.</summary>
-    public ulong Counter => _first.Counter + _behind;
+    public ulong Counter => _first.Counter + _offset;
 
     /// <summary>The number of the view in which the message was delivered.</summary>
     public ulong ViewNumber => _first.ViewNumber;
@@ -45,7 +45,7 @@ public readonly ref struct MessageInPlace
     public long DeliveredAtNs => _first.DeliveredAtNs;
 
     /// <summary>The message's position in the connected daemon's event stream. See <see cref="GroupUpdate.StreamPosition"/>.</summary>
-    public ulong StreamPosition => _first.StreamPosition + _behind;
+    public ulong StreamPosition => _first.StreamPosition + _offset;
 
     /// <summary>Copies the message so that it can be kept after the handler returns.</summary>
     public GroupUpdate.Message ToMessage() =>
@@ -53,8 +53,8 @@ public readonly ref struct MessageInPlace
 }
 
 /// <summary>A message's metadata: everything except its payload.</summary>
-internal readonly record struct MessageHead(Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
+internal readonly record struct GroupMessageHeader(Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
 {
-    public static MessageHead Of(GroupUpdate.Message message) =>
+    public static GroupMessageHeader From(GroupUpdate.Message message) =>
         new(message.Sender, message.Position, message.Level, message.Counter, message.ViewNumber, message.DeliveredAtNs, message.StreamPosition);
 }

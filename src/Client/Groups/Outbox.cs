@@ -7,17 +7,17 @@ namespace Membership.Client;
 internal sealed class Outbox(MembershipClientOptions options)
 {
     /// <summary>The maximum number of messages that may wait for capacity. Further sends fail immediately.</summary>
-    public const int LineMax = 65536;
+    public const int WaitingMessagesMax = 65536;
 
     /// <summary>The maximum payload bytes that may wait for capacity. A larger message may wait alone.</summary>
-    public const long LineBytesMax = 256L << 20;
+    public const long WaitingBytesMax = 256L << 20;
 
     private readonly Lock _gate = new();
-    private readonly LinkedList<PendingSend> _line = new();   // A linked list, because thousands of waiters may cancel at once.
+    private readonly LinkedList<PendingSend> _waiting = new();   // A linked list, because thousands of waiters may cancel at once.
     private readonly Queue<PendingSend> _ready = new();
     private readonly Queue<PendingSend> _written = new();
     private readonly List<PendingSend> _confirmed = [];   // Used only by the reader thread.
-    private long _lineBytes;
+    private long _waitingBytes;
     private long _acceptedBytes;
     private ulong _windowMessages = ulong.MaxValue;
 
@@ -35,16 +35,16 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         lock (_gate)
         {
-            if (_line.Count == 0 && HasRoom(send))
+            if (_waiting.Count == 0 && HasCapacity(send))
             {
                 Accept(send);
                 return;
             }
-            bool isFull = _line.Count >= LineMax || (_line.Count > 0 && _lineBytes + send.Bytes > LineBytesMax);
-            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_line.Count} messages ({_lineBytes} bytes) are already queued. Await earlier sends before sending more.");
-            send.WaitForRoom();
-            send.InLine = _line.AddLast(send);
-            _lineBytes += send.Bytes;
+            bool isFull = _waiting.Count >= WaitingMessagesMax || (_waiting.Count > 0 && _waitingBytes + send.Bytes > WaitingBytesMax);
+            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_waiting.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
+            send.MarkWaiting();
+            send.WaitingNode = _waiting.AddLast(send);
+            _waitingBytes += send.Bytes;
         }
     }
 
@@ -67,23 +67,23 @@ internal sealed class Outbox(MembershipClientOptions options)
         }
     }
 
-    /// <summary>Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are added to <paramref name="toTell"/>. Returns false if fewer messages are outstanding. Calls to this method and <see cref="Refuse"/> must not overlap.</summary>
-    public bool Confirm(in GroupReceipt first, uint following, List<PendingSend> toTell)
+    /// <summary>Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are added to <paramref name="toResume"/>. Returns false if fewer messages are outstanding. Calls to this method and <see cref="FailOldest"/> must not overlap.</summary>
+    public bool Confirm(in GroupReceipt first, uint following, List<PendingSend> toResume)
     {
         TakeOldest(1L + following);
-        uint behind = 0;
+        uint offset = 0;
         foreach (var send in _confirmed)
         {
-            send.Confirm(first with { Position = first.Position with { Index = first.Position.Index + behind }, Counter = first.Counter + behind }, toTell);
-            behind++;
+            send.Confirm(first with { Position = first.Position with { Index = first.Position.Index + offset }, Counter = first.Counter + offset }, toResume);
+            offset++;
         }
-        bool areExpected = behind > following;
+        bool areExpected = offset > following;
         _confirmed.Clear();
         return areExpected;
     }
 
     /// <summary>Fails the oldest written message, which was not delivered on this node. Returns false if no message is outstanding.</summary>
-    public bool Refuse(Receipt receipt)
+    public bool FailOldest(Receipt receipt)
     {
         TakeOldest(1);
         if (_confirmed is not [var send]) return false;
@@ -104,11 +104,11 @@ internal sealed class Outbox(MembershipClientOptions options)
         lock (_gate)
         {
             inDoubt = [.. _written];
-            unsent = [.. _ready, .. _line];
+            unsent = [.. _ready, .. _waiting];
             _written.Clear();
             _ready.Clear();
-            _line.Clear();
-            _lineBytes = _acceptedBytes = 0;
+            _waiting.Clear();
+            _waitingBytes = _acceptedBytes = 0;
         }
         foreach (var send in inDoubt) send.Fail(new GroupSendException(cause.Reason, true, $"{cause.Message} The message was in flight; it is not known whether it was delivered.", cause));
         foreach (var send in unsent) send.Fail(new GroupSendException(cause.Reason, false, $"{cause.Message} The message was not sent.", cause));
@@ -119,10 +119,10 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         lock (_gate)
         {
-            if (send.InLine is { List: not null } place)
+            if (send.WaitingNode is { List: not null } waiterNode)
             {
-                _line.Remove(place);
-                _lineBytes -= send.Bytes;
+                _waiting.Remove(waiterNode);
+                _waitingBytes -= send.Bytes;
                 return true;
             }
             if (!_ready.Contains(send)) return false;
@@ -130,7 +130,7 @@ internal sealed class Outbox(MembershipClientOptions options)
             _ready.Clear();
             foreach (var other in others) _ready.Enqueue(other);
             _acceptedBytes -= send.Bytes;
-            AdmitFromLine();
+            AdmitWaiting();
             return true;
         }
     }
@@ -145,11 +145,11 @@ internal sealed class Outbox(MembershipClientOptions options)
                 _acceptedBytes -= send.Bytes;
                 _confirmed.Add(send);
             }
-            AdmitFromLine();
+            AdmitWaiting();
         }
     }
 
-    private bool HasRoom(PendingSend next)
+    private bool HasCapacity(PendingSend next)
     {
         int accepted = _ready.Count + _written.Count;
         ulong limit = Math.Min((ulong)options.GroupOutstandingMax, _windowMessages);
@@ -163,12 +163,12 @@ internal sealed class Outbox(MembershipClientOptions options)
         send.Accept();
     }
 
-    private void AdmitFromLine()
+    private void AdmitWaiting()
     {
-        while (_line.First is { Value: var next } && HasRoom(next))
+        while (_waiting.First is { Value: var next } && HasCapacity(next))
         {
-            _line.RemoveFirst();
-            _lineBytes -= next.Bytes;
+            _waiting.RemoveFirst();
+            _waitingBytes -= next.Bytes;
             Accept(next);
         }
     }

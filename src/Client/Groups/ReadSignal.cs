@@ -25,7 +25,7 @@ internal sealed class ReadSignal : IValueTaskSource
         }
     }
 
-    public void Raise(bool isHere)
+    public void Raise(bool inline)
     {
         lock (_gate)
         {
@@ -33,7 +33,7 @@ internal sealed class ReadSignal : IValueTaskSource
             if (!_isWaiting) return;
             _isWaiting = false;
         }
-        _core.RunContinuationsAsynchronously = !isHere;
+        _core.RunContinuationsAsynchronously = !inline;
         _core.SetResult(true);
     }
 

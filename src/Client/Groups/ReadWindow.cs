@@ -7,15 +7,15 @@ internal sealed class ReadWindow(long bytes)
     /// <summary>A new connection is not opened while more than this fraction of the window is unread.</summary>
     private const double UnreadMaxToOpen = 0.75;
 
-    /// <summary>Credit is sent immediately once it reaches the window size divided by this number. Smaller amounts wait for <see cref="Settle"/>.</summary>
-    private const int CreditParts = 16;
+    /// <summary>Credit is sent immediately once it reaches the window size divided by this number. Smaller amounts wait for <see cref="RequestCreditFlush"/>.</summary>
+    private const int CreditThresholdDivisor = 16;
 
     private readonly Lock _gate = new();
-    private TaskCompletionSource? _roomy;
+    private TaskCompletionSource? _capacityAvailable;
     private int _connection;
     private long _unread;
-    private long _due;
-    private bool _isSettling;
+    private long _pendingCredit;
+    private bool _isFlushRequested;
 
     /// <summary>The bytes received but not yet read, across all connections.</summary>
     public long Unread
@@ -41,20 +41,20 @@ internal sealed class ReadWindow(long bytes)
         lock (_gate)
         {
             _connection++;
-            _due = 0;
-            _isSettling = false;
+            _pendingCredit = 0;
+            _isFlushRequested = false;
             return (uint)(bytes - Math.Min(_unread, (long)(bytes * UnreadMaxToOpen)));
         }
     }
 
     /// <summary>Completes when enough has been read to open a new connection.</summary>
-    public Task WaitForRoomAsync()
+    public Task WaitForCapacityAsync()
     {
         lock (_gate)
         {
-            if (HasRoomToOpen) return Task.CompletedTask;
-            _roomy ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return _roomy.Task;
+            if (HasCapacityToOpen) return Task.CompletedTask;
+            _capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _capacityAvailable.Task;
         }
     }
 
@@ -62,31 +62,31 @@ internal sealed class ReadWindow(long bytes)
     public void OnReceived(long cost)
     {
         lock (_gate) _unread += cost;
-        ClientTelemetry.Queued(cost);
+        ClientTelemetry.RecordQueuedBytes(cost);
     }
 
     /// <summary>Records that an event from the given connection was read. Returns true if enough credit has accumulated to send it immediately.</summary>
     public bool OnRead(long cost, int connection)
     {
-        ClientTelemetry.Queued(-cost);
+        ClientTelemetry.RecordQueuedBytes(-cost);
         lock (_gate)
         {
             _unread -= cost;
-            if (_roomy is not null && HasRoomToOpen)
+            if (_capacityAvailable is not null && HasCapacityToOpen)
             {
-                _roomy.TrySetResult();
-                _roomy = null;
+                _capacityAvailable.TrySetResult();
+                _capacityAvailable = null;
             }
             if (connection != _connection) return false;
-            _due += cost;
-            return _due >= bytes / CreditParts;
+            _pendingCredit += cost;
+            return _pendingCredit >= bytes / CreditThresholdDivisor;
         }
     }
 
     /// <summary>Makes the accumulated credit due now, however small it is.</summary>
-    public void Settle()
+    public void RequestCreditFlush()
     {
-        lock (_gate) _isSettling = true;
+        lock (_gate) _isFlushRequested = true;
     }
 
     /// <summary>Returns and resets the credit to send to the daemon now, or 0 if none is due.</summary>
@@ -94,13 +94,13 @@ internal sealed class ReadWindow(long bytes)
     {
         lock (_gate)
         {
-            if (_due < bytes / CreditParts && !_isSettling) return 0;
-            long due = _due;
-            _due = 0;
-            _isSettling = false;
+            if (_pendingCredit < bytes / CreditThresholdDivisor && !_isFlushRequested) return 0;
+            long due = _pendingCredit;
+            _pendingCredit = 0;
+            _isFlushRequested = false;
             return (ulong)due;
         }
     }
 
-    private bool HasRoomToOpen => _unread <= bytes * UnreadMaxToOpen;
+    private bool HasCapacityToOpen => _unread <= bytes * UnreadMaxToOpen;
 }

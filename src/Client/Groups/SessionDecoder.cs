@@ -47,7 +47,7 @@ internal sealed class SessionDecoder
     private byte[] _senderBytes = [];
 
     /// <summary>Decodes a message event, including its following messages.</summary>
-    public MessageRun Messages(in SessionEvent happened)
+    public MessageBatch DecodeMessages(in SessionEvent sessionEvent)
     {
         uint handle = 0, index = 0;
         int count = 0, begin = 0, end = 0;   // The number and byte range of the following messages.
@@ -55,13 +55,13 @@ internal sealed class SessionDecoder
         var level = DeliveryLevel.Unspecified;
         var sender = default(Member);
         ReadOnlySpan<byte> payload = default;
-        var fields = new WireReader(happened.Body);
-        for (int at = 0; fields.Next(); at = happened.Body.Length - fields.Left)
+        var fields = new WireReader(sessionEvent.Body);
+        for (int at = 0; fields.Next(); at = sessionEvent.Body.Length - fields.Left)
         {
             switch (fields.Field)
             {
                 case GroupMessage.HandleFieldNumber: handle = (uint)fields.Number; break;
-                case GroupMessage.SenderFieldNumber: sender = Sender(fields.Bytes); break;
+                case GroupMessage.SenderFieldNumber: sender = DecodeSender(fields.Bytes); break;
                 case GroupMessage.CounterFieldNumber: counter = fields.Number; break;
                 case GroupMessage.LevelFieldNumber: level = (DeliveryLevel)fields.Number; break;
                 case GroupMessage.PayloadFieldNumber: payload = fields.Bytes; break;
@@ -69,15 +69,15 @@ internal sealed class SessionDecoder
                 case GroupMessage.SeqFieldNumber: seq = fields.Number; break;
                 case GroupMessage.IndexFieldNumber: index = (uint)fields.Number; break;
                 case GroupMessage.ViewNumberFieldNumber: view = fields.Number; break;
-                case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, happened.Body.Length - fields.Left); break;
+                case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, sessionEvent.Body.Length - fields.Left); break;
             }
         }
-        var head = new MessageHead(sender, new OrderPosition(_messageRing, seq, index), level, counter, view, happened.Time, happened.Position);
-        return new MessageRun(handle, head, payload, happened.Body[begin..end], 1 + count);
+        var head = new GroupMessageHeader(sender, new OrderPosition(_messageRing, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
+        return new MessageBatch(handle, head, payload, sessionEvent.Body[begin..end], 1 + count);
     }
 
     /// <summary>Decodes the receipt of a delivered message and the number of further messages that it covers. Returns null for a failure receipt.</summary>
-    public GroupReceipt? Receipt(ReadOnlySpan<byte> receipt, out uint following)
+    public GroupReceipt? DecodeReceipt(ReadOnlySpan<byte> receipt, out uint following)
     {
         following = 0;
         ulong counter = 0, seq = 0;
@@ -101,7 +101,7 @@ internal sealed class SessionDecoder
     }
 
     // The last sender is cached, because consecutive messages usually have the same sender.
-    private Member Sender(ReadOnlySpan<byte> member)
+    private Member DecodeSender(ReadOnlySpan<byte> member)
     {
         if (member.SequenceEqual(_senderBytes)) return _sender;
         _senderBytes = member.ToArray();

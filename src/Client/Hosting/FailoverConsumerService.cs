@@ -13,7 +13,7 @@ internal sealed partial class FailoverConsumerService<T>(
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var last = "";
+        var lastError = "";
         while (!stoppingToken.IsCancellationRequested)
         {
             try
@@ -23,9 +23,9 @@ internal sealed partial class FailoverConsumerService<T>(
             catch (MembershipException failure)
             {
                 // Do not stop the host: the daemon may start later, or the resource may be configured later.
-                if (failure.Message != last) LogNotServed(logger, failure.Message);
-                last = failure.Message;
-                await Task.Delay(Delays.AsPause(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
+                if (failure.Message != lastError) LogServeFailed(logger, failure.Message);
+                lastError = failure.Message;
+                await Task.Delay(Delays.ClampDelay(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -33,7 +33,7 @@ internal sealed partial class FailoverConsumerService<T>(
 
     private async Task RunAsync(FailoverHold hold, CancellationToken cancellationToken)
     {
-        LogBegins(logger, hold.Name, hold.Number);
+        LogStarted(logger, hold.Name, hold.Number);
         try
         {
             var scope = scopes.CreateAsyncScope();
@@ -49,18 +49,18 @@ internal sealed partial class FailoverConsumerService<T>(
             // The work was canceled, and may report that with any exception type.
         }
 
-        LogEnded(logger, hold.Name, hold.Number);
+        LogStopped(logger, hold.Name, hold.Number);
     }
 
     [LoggerMessage(EventId = 5101, Level = LogLevel.Information, Message = "{Resource} started in this process (fencing token {Number}).")]
-    private static partial void LogBegins(ILogger logger, string resource, ulong number);
+    private static partial void LogStarted(ILogger logger, string resource, ulong number);
 
     [LoggerMessage(EventId = 5102, Level = LogLevel.Information, Message = "{Resource} stopped in this process (fencing token {Number}).")]
-    private static partial void LogEnded(ILogger logger, string resource, ulong number);
+    private static partial void LogStopped(ILogger logger, string resource, ulong number);
 
     [LoggerMessage(EventId = 5103, Level = LogLevel.Error, Message = "{Resource} failed in this process (fencing token {Number}). The cluster restarts it on this node or another.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string resource, ulong number);
 
     [LoggerMessage(EventId = 5104, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]
-    private static partial void LogNotServed(ILogger logger, string failure);
+    private static partial void LogServeFailed(ILogger logger, string failure);
 }

@@ -6,12 +6,12 @@ namespace Membership.Client;
 
 /// <summary>Queries the daemon for quorum and cluster problems on behalf of the health checks, and tracks how long a failure has lasted.</summary>
 /// <remarks>
-/// A check is at most degraded until <see cref="Grace"/> has passed, which is longer than a daemon restart or a view change takes. Cluster problems are reported but do not affect the result, because a full disk on another node does not stop this client from working. Thread-safe; concurrent checks each send their own query.
+/// A check is at most degraded until <see cref="GracePeriod"/> has passed, which is longer than a daemon restart or a view change takes. Cluster problems are reported but do not affect the result, because a full disk on another node does not stop this client from working. Thread-safe; concurrent checks each send their own query.
 /// </remarks>
 internal sealed class MembershipHealth(MembershipClient client, IOptions<MembershipClientOptions> options)
 {
     /// <summary>How long a failure must last before it is no longer considered transient.</summary>
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
     private readonly TimeProvider _time = options.Value.TimeProvider;
     private readonly Lock _gate = new();
@@ -19,7 +19,7 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
     private long? _inquorateSince;
 
     /// <summary>Queries the daemon and returns its response or the error, with the duration of any ongoing failure.</summary>
-    public async Task<Finding> AskAsync(CancellationToken cancellationToken)
+    public async Task<ProbeResult> ProbeAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -28,27 +28,27 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
             lock (_gate)
             {
                 _unreachableSince = null;
-                return new Finding(quorum, [.. problems.Where(static problem => !problem.IsHidden).Select(static problem => problem.Text)], null, TimeSpan.Zero, Lasting(ref _inquorateSince, !quorum.Quorate));
+                return new ProbeResult(quorum, [.. problems.Where(static problem => !problem.IsHidden).Select(static problem => problem.Text)], null, TimeSpan.Zero, TrackDuration(ref _inquorateSince, !quorum.Quorate));
             }
         }
         catch (MembershipException failure)
         {
-            lock (_gate) return new Finding(null, [], Told(failure), Lasting(ref _unreachableSince, true), Lasting(ref _inquorateSince, true));
+            lock (_gate) return new ProbeResult(null, [], WithoutStackTrace(failure), TrackDuration(ref _unreachableSince, true), TrackDuration(ref _inquorateSince, true));
         }
     }
 
     // Health check loggers write the exception with all inner stack traces on every poll, so keep only the message and the reason.
-    private static MembershipException Told(MembershipException failure) => new(failure.Reason, failure.Message) { Word = failure.Word, Metadata = failure.Metadata };
+    private static MembershipException WithoutStackTrace(MembershipException failure) => new(failure.Reason, failure.Message) { Word = failure.Word, Metadata = failure.Metadata };
 
-    private TimeSpan Lasting(ref long? since, bool isSo)
+    private TimeSpan TrackDuration(ref long? since, bool isFailing)
     {
-        if (isSo) since ??= _time.GetTimestamp();
+        if (isFailing) since ??= _time.GetTimestamp();
         else since = null;
         return since is { } start ? _time.GetElapsedTime(start) : TimeSpan.Zero;
     }
 
     /// <summary>The result of one query. The durations are zero while the daemon is reachable and quorate.</summary>
-    public sealed record Finding(Quorum? Quorum, IReadOnlyList<string> Problems, MembershipException? Failure, TimeSpan Unreachable, TimeSpan Inquorate)
+    public sealed record ProbeResult(Quorum? Quorum, IReadOnlyList<string> Problems, MembershipException? Failure, TimeSpan Unreachable, TimeSpan Inquorate)
     {
         public IReadOnlyDictionary<string, object> Values { get; } = Quorum is null
             ? new Dictionary<string, object>()
@@ -61,10 +61,10 @@ internal sealed class ConnectedHealthCheck(MembershipHealth health) : IHealthChe
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var found = await health.AskAsync(cancellationToken).ConfigureAwait(false);
+        var found = await health.ProbeAsync(cancellationToken).ConfigureAwait(false);
         if (found.Failure is not { } failure) return HealthCheckResult.Healthy("the daemon is responding");
         string text = $"the daemon has not responded for {found.Unreachable.TotalSeconds:0} s: {failure.Message}";
-        return found.Unreachable < MembershipHealth.Grace ? HealthCheckResult.Degraded(text, failure) : new HealthCheckResult(context.Registration.FailureStatus, text, failure);
+        return found.Unreachable < MembershipHealth.GracePeriod ? HealthCheckResult.Degraded(text, failure) : new HealthCheckResult(context.Registration.FailureStatus, text, failure);
     }
 }
 
@@ -73,10 +73,10 @@ internal sealed class QuorateHealthCheck(MembershipHealth health) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        var found = await health.AskAsync(cancellationToken).ConfigureAwait(false);
+        var found = await health.ProbeAsync(cancellationToken).ConfigureAwait(false);
         if (found.Quorum is { Quorate: true } quorate) return HealthCheckResult.Healthy(string.Join(" ", found.Problems.Prepend(quorate.Reason)), found.Values);
         string text = found.Quorum is { } inquorate ? $"no quorum: {inquorate.Reason}" : $"quorum is not known: {found.Failure?.Message}";
-        return found.Inquorate < MembershipHealth.Grace
+        return found.Inquorate < MembershipHealth.GracePeriod
             ? HealthCheckResult.Degraded(text, found.Failure, found.Values)
             : new HealthCheckResult(context.Registration.FailureStatus, text, found.Failure, found.Values);
     }

@@ -39,7 +39,7 @@ public static class MembershipServiceCollectionExtensions
         if (services.Any(static service => service.ServiceType == typeof(MembershipClient))) return services;
 
         options.ValidateOnStart();
-        services.AddSingleton<IValidateOptions<MembershipClientOptions>, OptionsCheck>();
+        services.AddSingleton<IValidateOptions<MembershipClientOptions>, OptionsValidator>();
         services.TryAddSingleton<MembershipHealth>();
         services.AddSingleton(static provider => MembershipClient.Create(provider.GetRequiredService<IOptions<MembershipClientOptions>>().Value));
         services.AddHealthChecks()
@@ -88,9 +88,9 @@ public static class MembershipServiceCollectionExtensions
         return services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
     }
 
-    private sealed class OptionsCheck : IValidateOptions<MembershipClientOptions>
+    private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>
     {
         public ValidateOptionsResult Validate(string? name, MembershipClientOptions options) =>
-            options.Check() is [_, ..] mistakes ? ValidateOptionsResult.Fail(mistakes) : ValidateOptionsResult.Success;
+            options.Check() is [_, ..] errors ? ValidateOptionsResult.Fail(errors) : ValidateOptionsResult.Success;
     }
 }

@@ -15,10 +15,10 @@ public sealed class HeldLock : IAsyncDisposable
     private readonly LockSession _session;
     private readonly ulong _request;
 
-    internal HeldLock(LockSession session, ulong request, AskedLock entry, ulong token) => (_session, _request, Asked, FencingToken) = (session, request, entry, token);
+    internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) => (_session, _request, Entry, FencingToken) = (session, request, entry, token);
 
     /// <summary>The name of the lock.</summary>
-    public string Name => Asked.Wish.Name;
+    public string Name => Entry.Spec.Name;
 
     /// <summary>
     /// The fencing token: greater than the token of every earlier holder in a conflicting mode, even after all nodes restart. Send it with every external write. A store that rejects tokens lower than the highest it has seen is safe even from a paused process that does not yet know it has lost the lock.
@@ -35,26 +35,26 @@ public sealed class HeldLock : IAsyncDisposable
     /// <remarks>
     /// Each lock has its own token, so a slow callback does not delay the notification for other locks. Cancellation does not depend on the thread pool; callbacks run on SDK threads. An exception from a callback is reported through <see cref="ClientTelemetry"/>.
     /// </remarks>
-    public CancellationToken Lost => _session.LostOf(_request, this);
+    public CancellationToken Lost => _session.GetLostToken(_request, this);
 
     /// <summary>
     /// Whether the lock is held at this instant. It checks the lease against the clock, so it is correct even right after a process pause. The lock can be lost at any time after the check. To prove that the lock was held at some moment, take the timestamp first and then read this property.
     /// </summary>
-    public bool IsHeld => _session.Has(_request, this);
+    public bool IsHeld => _session.IsHeld(_request, this);
 
     /// <summary>The value last stored with <see cref="Write"/>. Empty if none was stored since the lock last had no holder or waiter.</summary>
-    public ReadOnlyMemory<byte> Value => Asked.Value;
+    public ReadOnlyMemory<byte> Value => Entry.Value;
 
     /// <summary>Whether <see cref="Value"/> may be stale, because an exclusive holder was lost after it was written and may have been about to update it.</summary>
-    public bool IsValueInDoubt => Asked.IsInDoubt;
+    public bool IsValueInDoubt => Entry.IsInDoubt;
 
     /// <summary>The remaining time for which the lock is guaranteed to be held, or zero if it is not held.</summary>
-    internal TimeSpan Left => _session.LeftOf(_request, this);
+    internal TimeSpan RemainingLease => _session.GetRemainingLease(_request, this);
 
     /// <summary>The internal error that ended the lock's session. Null if the session is active or ended for another reason.</summary>
     internal MembershipException? InternalError => _session.Failure is { Reason: MembershipReason.Internal } failure ? failure : null;
 
-    internal AskedLock Asked { get; }
+    internal ClientLockEntry Entry { get; }
 
     /// <summary>The loss notifications, created on first use. Guarded by the session's lock.</summary>
     internal LossSignals? Loss { get; set; }
@@ -68,8 +68,8 @@ public sealed class HeldLock : IAsyncDisposable
     public void Write(ReadOnlySpan<byte> value)
     {
         if (value.Length > ValueBytesMax) throw new ArgumentException($"a lock value must be at most {ValueBytesMax} bytes", nameof(value));
-        if (Asked.Wish.Mode != V1.LockMode.Exclusive) throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
-        if (!_session.Write(_request, this, value.ToArray())) throw Gone();
+        if (Entry.Spec.Mode != V1.LockMode.Exclusive) throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
+        if (!_session.Write(_request, this, value.ToArray())) throw CreateNotHeldException();
     }
 
     /// <summary>
@@ -80,11 +80,11 @@ public sealed class HeldLock : IAsyncDisposable
     /// <exception cref="MembershipException">Waiting would deadlock (error code <c>LOCK_DEADLOCK</c>), or this lock was lost.</exception>
     public async Task<HeldLock> AcquireAlsoAsync(string name, CancellationToken cancellationToken = default)
     {
-        LockClient.CheckName(name);
-        if (!IsHeld) throw Gone();
-        var wish = new LockWish(name, V1.LockMode.Exclusive) { FirstOfWork = Asked.Wish.FirstOfWork > 0 ? Asked.Wish.FirstOfWork : _request };
-        var outcome = await _session.AcquireAsync([wish], cancellationToken).ConfigureAwait(false);
-        return outcome.Refused is { } refused ? throw LockClient.Failure(name, refused) : outcome.Held is [var held] ? held : throw Gone();
+        LockClient.ValidateName(name);
+        if (!IsHeld) throw CreateNotHeldException();
+        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive) { ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _request };
+        var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
+        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused) : outcome.Held is [var held] ? held : throw CreateNotHeldException();
     }
 
     /// <summary>Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that reacquiring it needs no message.</summary>
@@ -104,5 +104,5 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
     internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_request, this, source);
 
-    private MembershipException Gone() => new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
+    private MembershipException CreateNotHeldException() => new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
 }

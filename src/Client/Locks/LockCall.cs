@@ -11,25 +11,25 @@ internal sealed class LockCall
 
     private readonly LockSession _session;
     private readonly MembershipClientOptions _options;
-    private readonly LaneAddress? _lanes;
-    private readonly TimeSpan _pause;
+    private readonly FastPathAddress? _fastPathAddress;
+    private readonly TimeSpan _failureDelay;
     private readonly AsyncDuplexStreamingCall<HoldRequest, HoldResponse> _call;
     private readonly LockWriter _writer;
-    private volatile Lane? _lane;   // The fast-path socket, or null to use the gRPC call.
-    private volatile bool _isDropped;
+    private volatile FastPathSocket? _fastPath;   // The fast-path socket, or null to use the gRPC call.
+    private volatile bool _isAborted;
 
     /// <param name="service">The daemon's lock service.</param>
     /// <param name="session">The session that owns this call.</param>
     /// <param name="options">The session's options.</param>
-    /// <param name="lanes">The daemon's fast-path address, if it has one.</param>
-    /// <param name="moves">Whether the session can migrate to another node.</param>
-    /// <param name="pause">The delay before a failure to reach the daemon is reported.</param>
-    public LockCall(LockService.LockServiceClient service, LockSession session, MembershipClientOptions options, LaneAddress? lanes, bool moves, TimeSpan pause)
+    /// <param name="fastPathAddress">The daemon's fast-path address, if it has one.</param>
+    /// <param name="canMigrate">Whether the session can migrate to another node.</param>
+    /// <param name="failureDelay">The delay before a failure to reach the daemon is reported.</param>
+    public LockCall(LockService.LockServiceClient service, LockSession session, MembershipClientOptions options, FastPathAddress? fastPathAddress, bool canMigrate, TimeSpan failureDelay)
     {
-        (_session, _options, _lanes, _pause) = (session, options, lanes, pause);
+        (_session, _options, _fastPathAddress, _failureDelay) = (session, options, fastPathAddress, failureDelay);
         _call = service.Hold(cancellationToken: CancellationToken.None);
-        _writer = new LockWriter(_call.RequestStream, asked => session.UntilAsk(this, asked), moves, options.TimeProvider, Fail);
-        if (lanes is null) _writer.Start(null);
+        _writer = new LockWriter(_call.RequestStream, lastRenewalAt => session.GetTimeUntilRenewal(this, lastRenewalAt), canMigrate, options.TimeProvider, Fail);
+        if (fastPathAddress is null) _writer.Start(null);
         Reading = ReadAsync();
     }
 
@@ -40,7 +40,7 @@ internal sealed class LockCall
     public Task Reading { get; }
 
     /// <summary>The session name with which another node can resume the session, or null until the daemon has assigned one.</summary>
-    public string? Name { get; private set; }
+    public string? SessionName { get; private set; }
 
     /// <summary>Whether the daemon has responded on this call.</summary>
     public bool WasConnected { get; private set; }
@@ -49,7 +49,7 @@ internal sealed class LockCall
     public void Send(HoldRequest request) => _writer.Send(request);
 
     /// <summary>Sends an extra lease renewal outside the regular schedule.</summary>
-    public void Ask(long now) => Send(_writer.Renewal(now));
+    public void RenewLease(long now) => Send(_writer.CreateRenewal(now));
 
     /// <summary>Resumes a session from another daemon on this call.</summary>
     public void Resume(string session) => Send(new HoldRequest { Resume = new LockResume { Session = session } });
@@ -61,19 +61,19 @@ internal sealed class LockCall
     public void Complete() => _writer.Complete();
 
     /// <summary>Aborts the call without a final request. A graceful close would make the daemon release all locks immediately.</summary>
-    public void Drop()
+    public void Abort()
     {
-        _isDropped = true;
-        _lane?.Dispose();
+        _isAborted = true;
+        _fastPath?.Dispose();
         _call.Dispose();
         _writer.Abort();
     }
 
     /// <summary>Reports that the writer stopped on an unexpected error, so that the lease can no longer be renewed on this call.</summary>
-    private void Fail(Exception defect)
+    private void Fail(Exception exception)
     {
-        BackgroundWork.Report(defect);   // There may be no caller waiting to receive the exception.
-        _session.OnEnded(this, MembershipException.Unexpected(defect, Operation));
+        BackgroundWork.Report(exception);   // There may be no caller waiting to receive the exception.
+        _session.OnEnded(this, MembershipException.Unexpected(exception, Operation));
     }
 
     private async Task ReadAsync()
@@ -85,7 +85,7 @@ internal sealed class LockCall
             {
                 WasConnected = true;
                 if (_call.ResponseStream.Current.Opened is { } opened) await OnOpenedAsync(opened).ConfigureAwait(false);
-                else _session.Take(this, _call.ResponseStream.Current)?.GoOn(isHere: false);
+                else _session.HandleResponse(this, _call.ResponseStream.Current)?.Resume(inline: false);
             }
 
             failure = new MembershipException(MembershipReason.Unavailable, $"{Operation}: the daemon ended the call.");
@@ -98,13 +98,13 @@ internal sealed class LockCall
         {
             failure = new MembershipException(MembershipReason.Denied, $"{Operation}: {untrusted.Message}", untrusted);
         }
-        catch (Exception defect)
+        catch (Exception exception)
         {
-            BackgroundWork.Report(defect);
-            failure = MembershipException.Unexpected(defect, Operation);
+            BackgroundWork.Report(exception);
+            failure = MembershipException.Unexpected(exception, Operation);
         }
 
-        if (!WasConnected) await Task.Delay(_pause, _options.TimeProvider).ConfigureAwait(false);
+        if (!WasConnected) await Task.Delay(_failureDelay, _options.TimeProvider).ConfigureAwait(false);
         BackgroundWork.Run(() => _session.OnEnded(this, failure));
         _writer.Abort();
     }
@@ -112,24 +112,24 @@ internal sealed class LockCall
     /// <summary>Switches to the fast-path socket if one is offered, and reads it until it closes. The gRPC call then reports why it ended.</summary>
     private async Task OnOpenedAsync(LockOpened opened)
     {
-        Name = opened.Session;
-        if (_lanes is not null)
+        SessionName = opened.Session;
+        if (_fastPathAddress is not null)
         {
             if (!opened.Lane.IsEmpty)
-                _lane = await Lane.TakeAsync(_lanes, opened.Lane, _options.CallTimeout, CancellationToken.None).ConfigureAwait(false);
-            if (_isDropped) _lane?.Dispose();
-            _writer.Start(_lane);
+                _fastPath = await FastPathSocket.TryConnectAsync(_fastPathAddress, opened.Lane, _options.CallTimeout, CancellationToken.None).ConfigureAwait(false);
+            if (_isAborted) _fastPath?.Dispose();
+            _writer.Start(_fastPath);
         }
 
         _session.OnOpened(this);
-        if (_lane is not { } lane) return;
+        if (_fastPath is not { } socket) return;
         // Do not spin on a single CPU, which the daemon needs to produce the response.
-        if (Environment.ProcessorCount > 1) lane.Poll = new AnswerPoll(_options.LockPollMax);
+        if (Environment.ProcessorCount > 1) socket.SpinPolicy = new ResponseSpinPolicy(_options.LockPollMax);
 
         // A caller that blocks the reading thread must be replaced without the thread pool, or no renewal would be read.
-        using var reading = new LaneReader(lane, Take, TimerThread.ForShortCallbacks(_options.TimeProvider));
+        using var reading = new FastPathReader(socket, Dispatch, TimerThread.ForShortCallbacks(_options.TimeProvider));
         await reading.RunAsync().ConfigureAwait(false);
     }
 
-    private Taken Take(ReadOnlySpan<byte> response) => new(null, _session.Take(this, HoldResponse.Parser.ParseFrom(response)));
+    private DispatchResult Dispatch(ReadOnlySpan<byte> response) => new(null, _session.HandleResponse(this, HoldResponse.Parser.ParseFrom(response)));
 }

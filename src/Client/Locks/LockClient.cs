@@ -40,52 +40,52 @@ public sealed class LockClient : IAsyncDisposable
     /// <exception cref="MembershipException">
     /// The daemon is unreachable for longer than the options allow, rejects the request, or fails repeatedly with an internal error.
     /// </exception>
-    public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
+    public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Acquires several exclusive locks, either all or none, waiting until they are available. Two such calls never deadlock, regardless of the order of the names.</summary>
     /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
     /// <param name="cancellationToken">Cancels the wait for the locks.</param>
     /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLocks> AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) => new(await WaitAsync(Wishes(names, noWait: false), cancellationToken).ConfigureAwait(false));
+    public async Task<HeldLocks> AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) => new(await AcquireOrWaitAsync(CreateSpecs(names, noWait: false), cancellationToken).ConfigureAwait(false));
 
     /// <summary>Acquires a shared (reader) lock, waiting until no writer holds it. Other readers may hold it at the same time.</summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the lock.</param>
     /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLock> AcquireReaderAsync(string name, CancellationToken cancellationToken = default) => (await WaitAsync([new LockWish(name, LockMode.ProtectedRead)], cancellationToken).ConfigureAwait(false))[0];
+    public async Task<HeldLock> AcquireReaderAsync(string name, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.ProtectedRead)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Acquires one slot of a cluster-wide semaphore, waiting until one is available.</summary>
     /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
     /// <param name="cancellationToken">Cancels the wait for a slot.</param>
     /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLock> AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => (await WaitAsync([Slot(name, slots)], cancellationToken).ConfigureAwait(false))[0];
+    public async Task<HeldLock> AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([CreateSlotSpec(name, slots)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Acquires an exclusive lock if it is free, or returns null if another client holds it. Right after a node is lost, the call waits until that node's lease has expired.</summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) => TryAsync(new LockWish(name, LockMode.Exclusive), cancellationToken);
+    public Task<HeldLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) => TryAcquireOneAsync(new LockRequestSpec(name, LockMode.Exclusive), cancellationToken);
 
     /// <summary>Acquires several exclusive locks if all are free, or returns null if another client holds any of them.</summary>
     /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     /// <exception cref="MembershipException">The request failed, for example because there is no quorum, as for <see cref="TryAcquireAsync(string, CancellationToken)"/>.</exception>
     public async Task<HeldLocks?> TryAcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) =>
-        await TakeAsync(Wishes(names, noWait: true), cancellationToken).ConfigureAwait(false) is { } held ? new HeldLocks(held) : null;
+        await AcquireCoreAsync(CreateSpecs(names, noWait: true), cancellationToken).ConfigureAwait(false) is { } held ? new HeldLocks(held) : null;
 
     /// <summary>Acquires a shared (reader) lock, or returns null if a writer holds it. Otherwise behaves like <see cref="TryAcquireAsync(string, CancellationToken)"/>.</summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireReaderAsync(string name, CancellationToken cancellationToken = default) => TryAsync(new LockWish(name, LockMode.ProtectedRead), cancellationToken);
+    public Task<HeldLock?> TryAcquireReaderAsync(string name, CancellationToken cancellationToken = default) => TryAcquireOneAsync(new LockRequestSpec(name, LockMode.ProtectedRead), cancellationToken);
 
     /// <summary>Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken. See <see cref="AcquireSlotAsync"/>.</summary>
     /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => TryAsync(Slot(name, slots), cancellationToken);
+    public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => TryAcquireOneAsync(CreateSlotSpec(name, slots), cancellationToken);
 
     /// <summary>Joins the leader election for a name and runs <paramref name="lead"/> whenever this client is the leader, until that work completes.</summary>
     /// <remarks>If the lock is lost, the work is canceled and the client waits to be elected again, whether the work then returns or throws. The leader can publish a value such as its address with <see cref="HeldLock.Write"/>, and other clients can read it with <see cref="ListAsync"/>.</remarks>
@@ -111,10 +111,10 @@ public sealed class LockClient : IAsyncDisposable
             var held = await AcquireLeadershipAsync(name, cancellationToken).ConfigureAwait(false);
             await using (held.ConfigureAwait(false))
             {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), cancellationToken);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), cancellationToken);
                 try
                 {
-                    await lead(held, either.Token).ConfigureAwait(false);
+                    await lead(held, linked.Token).ConfigureAwait(false);
                     if (!held.IsLost || cancellationToken.IsCancellationRequested) return;
                 }
                 catch (Exception) when (held.IsLost && !cancellationToken.IsCancellationRequested)
@@ -169,11 +169,11 @@ public sealed class LockClient : IAsyncDisposable
     /// <exception cref="MembershipException">The locks could not be listed. This method needs the same role as <see cref="ListAsync"/>.</exception>
     public async Task<string> WhyAsync(string name, CancellationToken cancellationToken = default)
     {
-        CheckName(name);
+        ValidateName(name);
         var all = await ListAsync(null, cancellationToken).ConfigureAwait(false);
         LockSession? session;
         lock (_gate) session = _session;
-        return LockWaits.Explain(name, all, session?.FindIn(all.Locks), session?.Elections() ?? []);
+        return WaitForGraph.Explain(name, all, session?.FindOwnEntry(all.Locks), session?.GetElectionNames() ?? []);
     }
 
     /// <summary>Releases all locks and prevents further acquires. Disposing the <see cref="MembershipClient"/> calls this method.</summary>
@@ -187,92 +187,92 @@ public sealed class LockClient : IAsyncDisposable
 
     /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
-        (await WaitAsync([new LockWish(name, LockMode.Exclusive) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
+        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Revokes all locks of a client. Used by <c>mbr</c>.</summary>
     internal Task RevokeAsync(uint node, uint session, CancellationToken cancellationToken) =>
         _client.CallAsync("Taking locks away", call => _service.RevokeLocksAsync(new RevokeLocksRequest { Node = node, Session = session }, call), cancellationToken);
 
-    internal static void CheckName(string name)
+    internal static void ValidateName(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         if (Encoding.UTF8.GetByteCount(name) > NameBytesMax) throw new ArgumentException($"a lock name must be at most {NameBytesMax} bytes of UTF-8", nameof(name));
     }
 
-    internal static MembershipException Failure(string names, LockRefused refused) =>
-        new(refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow, $"Acquiring {names}: {refused.Message}.") { Word = refused.Reason == LockRefusal.Deadlock ? ServerWords.LockDeadlock : null };
+    internal static MembershipException CreateRejectionException(string names, LockRefused refused) =>
+        new(refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow, $"Acquiring {names}: {refused.Message}.") { Word = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null };
 
-    private static LockWish Slot(string name, int slots)
+    private static LockRequestSpec CreateSlotSpec(string name, int slots)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(slots, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(slots, ushort.MaxValue);
-        return new LockWish(name, LockMode.Exclusive) { Slots = slots };
+        return new LockRequestSpec(name, LockMode.Exclusive) { Slots = slots };
     }
 
-    private static LockWish[] Wishes(IReadOnlyCollection<string> names, bool noWait)
+    private static LockRequestSpec[] CreateSpecs(IReadOnlyCollection<string> names, bool noWait)
     {
         ArgumentNullException.ThrowIfNull(names);
         if (names.Count is 0 or > TogetherMax || names.Distinct(StringComparer.Ordinal).Count() < names.Count) throw new ArgumentException($"1 to {TogetherMax} distinct names can be locked together", nameof(names));
-        return [.. names.Select(name => new LockWish(name, LockMode.Exclusive) { NoWait = noWait })];
+        return [.. names.Select(name => new LockRequestSpec(name, LockMode.Exclusive) { NoWait = noWait })];
     }
 
-    private async Task<HeldLock?> TryAsync(LockWish wish, CancellationToken cancellationToken) => (await TakeAsync([wish with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
+    private async Task<HeldLock?> TryAcquireOneAsync(LockRequestSpec spec, CancellationToken cancellationToken) => (await AcquireCoreAsync([spec with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
 
-    private Task<IReadOnlyList<HeldLock>> WaitAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken) => TakeAsync(wishes, cancellationToken)!;   // Only a no-wait request returns null.
+    private Task<IReadOnlyList<HeldLock>> AcquireOrWaitAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) => AcquireCoreAsync(specs, cancellationToken)!;   // Only a no-wait request returns null.
 
-    private async Task<IReadOnlyList<HeldLock>?> TakeAsync(IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<HeldLock>?> AcquireCoreAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
-        foreach (var wish in wishes) CheckName(wish.Name);
+        foreach (var spec in specs) ValidateName(spec.Name);
         cancellationToken.ThrowIfCancellationRequested();
         var started = _options.TimeProvider.GetTimestamp();
-        Reconnect? reconnect = null;
+        ReconnectPolicy? reconnect = null;
         var unreached = 0;   // Consecutive daemons that could not be reached.
         while (true)
         {
-            var session = Session();
-            var outcome = await (wishes[0].NoWait ? AskInTimeAsync(session, wishes, cancellationToken) : session.AcquireAsync(wishes, cancellationToken)).ConfigureAwait(false);
+            var session = GetOrOpenSession();
+            var outcome = await (specs[0].NoWait ? AcquireWithTimeoutAsync(session, specs, cancellationToken) : session.AcquireAsync(specs, cancellationToken)).ConfigureAwait(false);
             if (outcome.Held is { } held) return held;
             if (outcome.Refused is { } refused)
             {
-                if (refused.Reason == LockRefusal.Busy && wishes[0].NoWait) return null;
-                if (refused.Reason == LockRefusal.Deadlock && wishes.Count > 1) continue;   // The loss of a node split the batch. Request all locks again.
-                throw Failure(Names(wishes), refused);
+                if (refused.Reason == LockRefusal.Busy && specs[0].NoWait) return null;
+                if (refused.Reason == LockRefusal.Deadlock && specs.Count > 1) continue;   // The loss of a node split the batch. Request all locks again.
+                throw CreateRejectionException(FormatNames(specs), refused);
             }
 
-            if (session.Failure is not { } failure || failure.Word == ServerWords.LocksLost) continue;   // Repeat the request on a new session.
-            _daemons.Leave(session.Daemon);
+            if (session.Failure is not { } failure || failure.Word == DaemonErrorCodes.LocksLost) continue;   // Repeat the request on a new session.
+            _daemons.SkipFailed(session.InitialDaemonIndex);
             if (session.HasGivenUp) throw failure;
             if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // Try the next daemon without a delay.
             unreached = 0;
-            reconnect ??= new Reconnect(_options, _random());
+            reconnect ??= new ReconnectPolicy(_options, _random());
             if (session.WasConnected) reconnect.OnConnected();
             if (reconnect.OnFailed(_options.TimeProvider.GetElapsedTime(started), failure.Reason) is not { } pause) throw failure;
             await Task.Delay(pause, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static string Names(IReadOnlyList<LockWish> wishes) => string.Join(", ", wishes.Select(static wish => wish.Name));
+    private static string FormatNames(IReadOnlyList<LockRequestSpec> specs) => string.Join(", ", specs.Select(static spec => spec.Name));
 
-    private async Task<LockOutcome> AskInTimeAsync(LockSession session, IReadOnlyList<LockWish> wishes, CancellationToken cancellationToken)
+    private async Task<LockOutcome> AcquireWithTimeoutAsync(LockSession session, IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(_options.CallTimeout, _options.TimeProvider);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            return await session.AcquireAsync(wishes, either.Token).ConfigureAwait(false);
+            return await session.AcquireAsync(specs, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException slow) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {Names(wishes)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.", slow);
+            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {FormatNames(specs)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.", slow);
         }
     }
 
-    private LockSession Session()
+    private LockSession GetOrOpenSession()
     {
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
-            if (_session is null or { IsOver: true }) _session = new LockSession(_daemons, _options);
+            if (_session is null or { HasEnded: true }) _session = new LockSession(_daemons, _options);
             return _session;
         }
     }

@@ -12,50 +12,50 @@ internal sealed class LockDaemons : IDisposable
 
     /// <summary>Uses a single daemon, over the same channel as all other calls.</summary>
     /// <param name="only">The daemon's lock service.</param>
-    /// <param name="lanes">The daemon's fast-path address, or null if it has none.</param>
-    public LockDaemons(LockService.LockServiceClient only, LaneAddress? lanes) => (_only, _channels, Lanes) = (only, [], lanes);
+    /// <param name="fastPath">The daemon's fast-path address, or null if it has none.</param>
+    public LockDaemons(LockService.LockServiceClient only, FastPathAddress? fastPath) => (_only, _channels, FastPath) = (only, [], fastPath);
 
     /// <summary>Uses several daemons with one connection each, so that a session can migrate from a daemon that is still responding.</summary>
     public LockDaemons(IEnumerable<Endpoint> endpoints, MembershipClientOptions options) => _channels = [.. endpoints.Select(endpoint => new Lazy<GrpcChannel>(() => endpoint.Open(options)))];
 
     /// <summary>The address that sessions use when the daemon offers the fast path, or null if there is none.</summary>
-    public LaneAddress? Lanes { get; }
+    public FastPathAddress? FastPath { get; }
 
     /// <summary>The number of daemons.</summary>
     public int Count => _only is null ? _channels.Count : 1;
 
     /// <summary>The daemon on which the next session opens.</summary>
-    public LockService.LockServiceClient Current => _only ?? At(_current);
+    public LockService.LockServiceClient Current => _only ?? GetService(_current);
 
     /// <summary>The index of the currently selected daemon.</summary>
     public int CurrentIndex => _current;
 
     /// <summary>Advances past a daemon that failed. Concurrent calls for the same daemon advance by only one.</summary>
-    public void Leave(int daemon) => Interlocked.CompareExchange(ref _current, (daemon + 1) % Math.Max(_channels.Count, 1), daemon);
+    public void SkipFailed(int daemon) => Interlocked.CompareExchange(ref _current, (daemon + 1) % Math.Max(_channels.Count, 1), daemon);
 
     /// <summary>Selects the next daemon.</summary>
-    public void Next() => _current = (_current + 1) % Math.Max(_channels.Count, 1);
+    public void SelectNext() => _current = (_current + 1) % Math.Max(_channels.Count, 1);
 
     /// <summary>Connects to the next daemon and makes the slow first call in advance, because a migration has little time.</summary>
-    public async Task PrepareNextAsync()
+    public async Task WarmUpNextAsync()
     {
         if (Count == 1) return;
         try
         {
-            using var call = At((_current + 1) % _channels.Count).Hold(cancellationToken: CancellationToken.None);
+            using var call = GetService((_current + 1) % _channels.Count).Hold(cancellationToken: CancellationToken.None);
             await call.RequestStream.CompleteAsync().ConfigureAwait(false);
             while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
                 // The daemon sends nothing relevant to a session without locks.
             }
         }
-        catch (Exception unreachable) when (CallEnd.IsSeenIn(unreachable))
+        catch (Exception unreachable) when (CallTermination.IsIndicatedBy(unreachable))
         {
             // The warm-up is best effort. The daemon may be reachable when it is needed.
         }
     }
 
-    private LockService.LockServiceClient At(int daemon) => new(_channels[daemon].Value);
+    private LockService.LockServiceClient GetService(int daemon) => new(_channels[daemon].Value);
 
     public void Dispose()
     {

@@ -14,14 +14,14 @@ internal sealed class LockWriter
 
     private readonly IClientStreamWriter<HoldRequest> _stream;
     private readonly Func<long, TimeSpan> _untilRenewal;
-    private readonly bool _moves;
+    private readonly bool _canMigrate;
     private readonly TimeProvider _time;
-    private readonly Action<Exception> _failed;
+    private readonly Action<Exception> _onFailure;
     private readonly ITimer _nextRenewal;
     private readonly ConcurrentQueue<HoldRequest> _requests = new();
-    private readonly WorkCalls _writes = new(isTaken: true);   // Held until Start, so that nothing is written earlier.
+    private readonly SingleWorkerGate _writes = new(startsBusy: true);   // Held until Start, so that nothing is written earlier.
     private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile Lane? _lane;
+    private volatile FastPathSocket? _fastPath;
     private volatile bool _isComplete;
     private volatile bool _isAborted;
     private int _isStarted;
@@ -29,14 +29,14 @@ internal sealed class LockWriter
     private bool _hasJustRenewed;
 
     /// <param name="stream">The gRPC request stream, used unless there is a fast-path socket.</param>
-    /// <param name="untilRenewal">Returns the time until the next renewal, given the timestamp of the last. See <see cref="LockSession.UntilAsk"/>.</param>
-    /// <param name="moves">Whether the session can migrate to another node.</param>
+    /// <param name="untilRenewal">Returns the time until the next renewal, given the timestamp of the last. See <see cref="LockSession.GetTimeUntilRenewal"/>.</param>
+    /// <param name="canMigrate">Whether the session can migrate to another node.</param>
     /// <param name="time">The client's clock.</param>
-    /// <param name="failed">Called with an unexpected exception, after which nothing is written.</param>
+    /// <param name="onFailure">Called with an unexpected exception, after which nothing is written.</param>
     public LockWriter(
-        IClientStreamWriter<HoldRequest> stream, Func<long, TimeSpan> untilRenewal, bool moves, TimeProvider time, Action<Exception> failed)
+        IClientStreamWriter<HoldRequest> stream, Func<long, TimeSpan> untilRenewal, bool canMigrate, TimeProvider time, Action<Exception> onFailure)
     {
-        (_stream, _untilRenewal, _moves, _time, _failed) = (stream, untilRenewal, moves, time, failed);
+        (_stream, _untilRenewal, _canMigrate, _time, _onFailure) = (stream, untilRenewal, canMigrate, time, onFailure);
         _nextRenewal = TimerThread.ForShortCallbacks(time)
             .CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -45,10 +45,10 @@ internal sealed class LockWriter
     public Task Finished => _finished.Task;
 
     /// <summary>Starts writing to the fast-path socket, or to the gRPC stream if there is none. Later calls have no effect.</summary>
-    public void Start(Lane? lane)
+    public void Start(FastPathSocket? socket)
     {
         if (Interlocked.Exchange(ref _isStarted, 1) != 0) return;
-        _lane = lane;
+        _fastPath = socket;
         Write();
     }
 
@@ -61,12 +61,12 @@ internal sealed class LockWriter
     }
 
     /// <summary>Creates a request that renews the lease from the given timestamp.</summary>
-    public HoldRequest Renewal(long now) => new() { Ask = new LockAsk { Sent = (ulong)now, Moves = _moves } };
+    public HoldRequest CreateRenewal(long now) => new() { Ask = new LockAsk { Sent = (ulong)now, Moves = _canMigrate } };
 
     /// <summary>Wakes the writer to send queued requests and a renewal if one is due.</summary>
     public void Wake()
     {
-        if (_writes.Call()) Write();
+        if (_writes.Signal()) Write();
     }
 
     /// <summary>Writes the queued requests and then closes the session gracefully.</summary>
@@ -86,7 +86,7 @@ internal sealed class LockWriter
 
     private void Write()
     {
-        if (_lane is not null || _isAborted) _ = WriteAllAsync();
+        if (_fastPath is not null || _isAborted) _ = WriteAllAsync();
         else ThreadPool.UnsafeQueueUserWorkItem(static writer => _ = writer.WriteAllAsync(), this, preferLocal: false);
     }
 
@@ -100,14 +100,14 @@ internal sealed class LockWriter
                 long round = _writes.BeginRound();
                 if (_isAborted) break;
                 bool isLast = _isComplete;   // Read before the queue, so that everything sent before Complete is written.
-                if (Next(out bool othersFollow) is { } request)
+                if (NextRequest(out bool othersFollow) is { } request)
                 {
-                    if (_lane is not { } lane) await WriteToStreamAsync(request, othersFollow).ConfigureAwait(false);
-                    else if (!lane.TryWrite(request, othersFollow))
+                    if (_fastPath is not { } socket) await WriteToStreamAsync(request, othersFollow).ConfigureAwait(false);
+                    else if (!socket.TryWrite(request, othersFollow))
                     {
                         // Awaited here and not in a helper: a task that completes early resumes its caller on the pool.
                         await default(NewThread);
-                        lane.SendRest();
+                        socket.SendRemaining();
                     }
                 }
                 else if (isLast)
@@ -118,13 +118,13 @@ internal sealed class LockWriter
                 else if (_writes.TryEnd(round)) return;
             }
         }
-        catch (Exception ended) when (CallEnd.IsSeenIn(ended))
+        catch (Exception ended) when (CallTermination.IsIndicatedBy(ended))
         {
             // The reader gets the call's status and reports it.
         }
-        catch (Exception defect)
+        catch (Exception exception)
         {
-            BackgroundWork.Run(() => _failed(defect));
+            BackgroundWork.Run(() => _onFailure(exception));
         }
 
         _nextRenewal.Dispose();
@@ -132,12 +132,12 @@ internal sealed class LockWriter
     }
 
     /// <summary>Returns a due renewal, or else the oldest request. If there is neither, sets the timer for the next renewal and returns null.</summary>
-    private HoldRequest? Next(out bool othersFollow)
+    private HoldRequest? NextRequest(out bool othersFollow)
     {
         othersFollow = false;
         var untilRenewal = _untilRenewal(_renewedAt);
         _hasJustRenewed = untilRenewal == TimeSpan.Zero && !_hasJustRenewed;   // Never two renewals in a row, or requests could starve.
-        if (_hasJustRenewed) return Renewal(_renewedAt = _time.GetTimestamp());
+        if (_hasJustRenewed) return CreateRenewal(_renewedAt = _time.GetTimestamp());
         if (_requests.TryDequeue(out var request))
         {
             othersFollow = !_requests.IsEmpty;
@@ -156,5 +156,5 @@ internal sealed class LockWriter
         return _stream.WriteAsync(request, CancellationToken.None);
     }
 
-    private ValueTask CompleteAsync() => _lane is { } lane ? lane.CompleteAsync() : new ValueTask(_stream.CompleteAsync());
+    private ValueTask CompleteAsync() => _fastPath is { } socket ? socket.CompleteAsync() : new ValueTask(_stream.CompleteAsync());
 }

@@ -14,10 +14,10 @@ internal sealed class LossSignals
     public IReadOnlyList<CancellationTokenSource> Sources => _sources;
 
     /// <summary>The token of <see cref="HeldLock.Lost"/>, or null if it has not been created yet.</summary>
-    public CancellationToken? Known => _lost;
+    public CancellationToken? ExistingToken => _lost;
 
     /// <summary>Creates the token of <see cref="HeldLock.Lost"/>.</summary>
-    public CancellationToken CreateLost() => (_lost = Add(new CancellationTokenSource())).Value;
+    public CancellationToken CreateLostToken() => (_lost = Add(new CancellationTokenSource())).Value;
 
     /// <summary>Registers another source and returns its token.</summary>
     public CancellationToken Add(CancellationTokenSource source)

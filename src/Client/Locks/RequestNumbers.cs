@@ -10,5 +10,5 @@ internal sealed class RequestNumbers
     private ulong _lastElection = ElectionMark;   // A separate counter. Its 2^40 values last 3,000 years at ten elections per second.
 
     /// <summary>Returns a request number that the session has not used yet.</summary>
-    public ulong Next(LockWish wish) => wish.IsElection ? ++_lastElection : ++_lastPlain;
+    public ulong Next(LockRequestSpec spec) => spec.IsElection ? ++_lastElection : ++_lastPlain;
 }

@@ -17,12 +17,12 @@ public sealed record ClusterProblem(string Id, ClusterProblemLevel Level, string
     /// <summary>Whether an operator has temporarily hidden (silenced) the problem.</summary>
     public bool IsHidden => HiddenFor > TimeSpan.Zero;
 
-    internal static ClusterProblem Of(Problem problem) => new(
-        problem.Id, LevelOf(problem.Level), problem.About, problem.Text, problem.Next, problem.Command, problem.On,
+    internal static ClusterProblem FromProto(Problem problem) => new(
+        problem.Id, MapLevel(problem.Level), problem.About, problem.Text, problem.Next, problem.Command, problem.On,
         TimeSpan.FromMilliseconds(problem.SinceMs), TimeSpan.FromMilliseconds(problem.HiddenMs));
 
     // Treat an unknown level from a newer daemon as critical: for anything less severe, it would have used a known level.
-    private static ClusterProblemLevel LevelOf(ProblemLevel level) => level switch
+    private static ClusterProblemLevel MapLevel(ProblemLevel level) => level switch
     {
         ProblemLevel.Unspecified or ProblemLevel.Note => ClusterProblemLevel.Note,
         ProblemLevel.Warning => ClusterProblemLevel.Warning,

@@ -26,7 +26,7 @@ public sealed class ProblemClient
     public async Task<IReadOnlyList<ClusterProblem>> ListAsync(CancellationToken cancellationToken = default)
     {
         var status = await _client.GetStatusAsync(cancellationToken).ConfigureAwait(false);
-        return [.. status.Problems.Select(ClusterProblem.Of)];
+        return [.. status.Problems.Select(ClusterProblem.FromProto)];
     }
 
     /// <summary>Hides (silences) a known problem on all nodes for a limited time, so that it does not mask new problems.</summary>
@@ -36,17 +36,17 @@ public sealed class ProblemClient
     public async Task<ClusterProblem> HideAsync(string id, TimeSpan time, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
-        return ClusterProblem.Of(await SayAsync(id, time, cancellationToken).ConfigureAwait(false));
+        return ClusterProblem.FromProto(await SetHiddenAsync(id, time, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Unhides a problem, so that it counts toward the cluster's health again.</summary>
     /// <param name="id">The problem's id. The call fails with <see cref="MembershipReason.NotFound"/> if no such problem currently exists.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public async Task<ClusterProblem> ShowAsync(string id, CancellationToken cancellationToken = default) =>
-        ClusterProblem.Of(await SayAsync(id, TimeSpan.Zero, cancellationToken).ConfigureAwait(false));
+        ClusterProblem.FromProto(await SetHiddenAsync(id, TimeSpan.Zero, cancellationToken).ConfigureAwait(false));
 
     /// <summary>Hides a problem for the given time, or unhides it if the time is zero.</summary>
-    internal async Task<Problem> SayAsync(string id, TimeSpan time, CancellationToken cancellationToken)
+    internal async Task<Problem> SetHiddenAsync(string id, TimeSpan time, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(id);
         var request = new HideProblemRequest { Id = id, ForMs = (long)Math.Ceiling(time.TotalMilliseconds) };

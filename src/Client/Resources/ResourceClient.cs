@@ -113,10 +113,10 @@ public sealed class ResourceClient
         var name = change.Resource?.Name ?? "";
         await foreach (var table in WatchAsync(cancellationToken).ConfigureAwait(false))
         {
-            if (!Settling.IsSince(table, change.Era, change.Place)) continue;
+            if (!ResourceProgress.IncludesChange(table, change.Era, change.Place)) continue;
             var resource = table.Resources.FirstOrDefault(each => each.Name == name)
                 ?? throw new MembershipException(MembershipReason.NotFound, $"Waiting for {name}: it is no longer in the configuration.");
-            if (table.Quorate && Settling.IsSettled(resource)) return resource;
+            if (table.Quorate && ResourceProgress.IsSettled(resource)) return resource;
         }
         throw new MembershipException(MembershipReason.Internal, $"Waiting for {name}: the watch ended without an error.");
     }
@@ -135,10 +135,10 @@ public sealed class ResourceClient
         return _client.ServeAsync(_service, name, run, cancellationToken);
     }
 
-    private Task<ActOnResourceResponse> ActAsync(string doing, string name, ResourceAction action, uint node, CancellationToken cancellationToken)
+    private Task<ActOnResourceResponse> ActAsync(string operation, string name, ResourceAction action, uint node, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         var request = new ActOnResourceRequest { Name = name, Action = action, Node = node };
-        return _client.CallAsync($"{doing} {name}", call => _service.ActOnResourceAsync(request, call), cancellationToken);
+        return _client.CallAsync($"{operation} {name}", call => _service.ActOnResourceAsync(request, call), cancellationToken);
     }
 }

@@ -18,11 +18,11 @@ internal sealed class AccessControl
     private readonly MethodTable _methods;
     private readonly AuditLog _audit;
     private readonly string _configurationFile;
-    private readonly ConcurrentDictionary<ServerCallContext, Running> _running = new(ReferenceEqualityComparer.Instance);
-    private volatile RoleBook _roles;
+    private readonly ConcurrentDictionary<ServerCallContext, RunningCall> _running = new(ReferenceEqualityComparer.Instance);
+    private volatile RoleAssignments _roles;
     private long _denied;
 
-    public AccessControl(MethodTable methods, RoleBook roles, AuditLog audit, string configurationFile)
+    public AccessControl(MethodTable methods, RoleAssignments roles, AuditLog audit, string configurationFile)
     {
         (_methods, _roles, _audit, _configurationFile) = (methods, roles, audit, configurationFile);
     }
@@ -31,105 +31,105 @@ internal sealed class AccessControl
     public long DeniedCount => Interlocked.Read(ref _denied);
 
     /// <summary>The current role assignments.</summary>
-    public RoleBook Roles => _roles;
+    public RoleAssignments Roles => _roles;
 
     /// <summary>Returns server options that route every call through this access check and the audit log.</summary>
-    public GrpcServerOptions Guard(GrpcServerOptions options) => options with { Authorize = Authorize, RequestRead = RequestRead, Ended = Ended };
+    public GrpcServerOptions WithAuthorization(GrpcServerOptions options) => options with { Authorize = Authorize, RequestRead = OnRequestRead, Ended = OnCallEnded };
 
     /// <summary>Replaces the role assignments and terminates any running call that is no longer permitted.</summary>
-    public void Replace(RoleBook roles)
+    public void ReplaceRoles(RoleAssignments roles)
     {
         _roles = roles;
         foreach (var (context, call) in _running)
         {
-            if (Refusal(roles, call.Caller, call.Method, context.Method, out _) is { } refusal) context.Revoke(refusal.Status);
+            if (CheckPermission(roles, call.Caller, call.Method, context.Method, out _) is { } denial) context.Revoke(denial.Status);
         }
     }
 
     /// <summary>Returns the caller's identity, its role and the rule that grants the role. If a method name is given, also reports whether the caller may call that method.</summary>
     public WhoAmIResponse Describe(ServerCallContext context, string method)
     {
-        var caller = Caller.Of(context);
-        var (role, because) = _roles.Decide(caller);
-        var answer = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
-        if (method.Length == 0) return answer;
-        var asked = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
-            $"method {Printable.Value(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.", ("method", Printable.Text(method))).ToException();
-        answer.Needed = asked.Needed;
-        answer.Allowed = role >= asked.Needed;
-        return answer;
+        var caller = Caller.From(context);
+        var (role, because) = _roles.ResolveRole(caller);
+        var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
+        if (method.Length == 0) return response;
+        var queriedMethod = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
+            $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.", ("method", Printable.Escape(method))).ToException();
+        response.Needed = queriedMethod.RequiredRole;
+        response.Allowed = role >= queriedMethod.RequiredRole;
+        return response;
     }
 
     /// <summary>Called after each state-changing call with the caller, the method, the arguments and the outcome.</summary>
-    public Action<string, string, string, string> Told { get; set; } = static (_, _, _, _) => { };
+    public Action<string, string, string, string> MutationCompleted { get; set; } = static (_, _, _, _) => { };
 
     private Status? Authorize(ServerCallContext context)
     {
-        var caller = Caller.Of(context);
+        var caller = Caller.From(context);
         var method = _methods.Find(context.Method);
         while (true)
         {
             var roles = _roles;
-            if (Refusal(roles, caller, method, context.Method, out var role) is { } refusal) return Deny(context, caller, role, method, refusal);
-            _running[context] = new Running(caller, role, method!);   // an unknown method was denied above
+            if (CheckPermission(roles, caller, method, context.Method, out var role) is { } denial) return Deny(context, caller, role, method, denial);
+            _running[context] = new RunningCall(caller, role, method!);   // an unknown method was denied above
             if (ReferenceEquals(roles, _roles)) return null;          // otherwise check again: the role update may have missed this call
         }
     }
 
-    private Status Deny(ServerCallContext context, Caller caller, Role role, MethodAccess? method, RichError refusal)
+    private Status Deny(ServerCallContext context, Caller caller, Role role, MethodAccess? method, RichError denial)
     {
         _running.TryRemove(context, out _);
         Interlocked.Increment(ref _denied);
-        refusal.AddTo(context.ResponseTrailers);
-        _audit.Denied(caller.Identity, RoleText.Of(role), context.Method.TrimStart('/'), method is null ? AuditLog.NoMethod : RoleText.Of(method.Needed));
-        return refusal.Status;
+        denial.AddTo(context.ResponseTrailers);
+        _audit.LogDenial(caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'), method is null ? AuditLog.NoMethod : RoleText.Format(method.RequiredRole));
+        return denial.Status;
     }
 
-    private void RequestRead(ServerCallContext context, object request)
+    private void OnRequestRead(ServerCallContext context, object request)
     {
         if (!_running.TryGetValue(context, out var call) || !call.Method.Mutates) return;
-        call.Arguments = AuditLog.Arguments(request);
-        call.OnlyLooks = request is ReloadRequest { Apply: false };
+        call.Arguments = AuditLog.FormatArguments(request);
+        call.IsDryRun = request is ReloadRequest { Apply: false };
     }
 
-    private void Ended(ServerCallContext context, Status status)
+    private void OnCallEnded(ServerCallContext context, Status status)
     {
-        if (!_running.TryRemove(context, out var call) || !call.Method.Mutates || call.OnlyLooks) return;
-        var outcome = AuditLog.Outcome(status);
-        _audit.Called(call.Caller.Identity, RoleText.Of(call.Role), call.Method.Name, call.Arguments, outcome);
-        Told(call.Caller.Identity, call.Method.Name, call.Arguments, outcome);
+        if (!_running.TryRemove(context, out var call) || !call.Method.Mutates || call.IsDryRun) return;
+        var outcome = AuditLog.FormatOutcome(status);
+        _audit.LogCall(call.Caller.Identity, RoleText.Format(call.Role), call.Method.Name, call.Arguments, outcome);
+        MutationCompleted(call.Caller.Identity, call.Method.Name, call.Arguments, outcome);
     }
 
-    private RichError? Refusal(RoleBook roles, Caller caller, MethodAccess? method, string name, out Role role)
+    private RichError? CheckPermission(RoleAssignments roles, Caller caller, MethodAccess? method, string name, out Role role)
     {
-        (role, var because) = roles.Decide(caller);
-        if (method is not null && role >= method.Needed) return null;
-        var wire = Printable.Text(name.TrimStart('/'), 200);
-        var needed = method is null ? "none" : RoleText.Of(method.Needed);
+        (role, var because) = roles.ResolveRole(caller);
+        if (method is not null && role >= method.RequiredRole) return null;
+        var methodName = Printable.Escape(name.TrimStart('/'), 200);
+        var needed = method is null ? "none" : RoleText.Format(method.RequiredRole);
         var message = method is null
-            ? $"{wire} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
-            : $"{wire} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Of(role)} ({because}). {Remedy(caller, method.Needed)}";
+            ? $"{methodName} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
+            : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). {DescribeRemedy(caller, method.RequiredRole)}";
         return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,
-            ("method", wire), ("role_needed", needed), ("role", RoleText.Of(role)), ("identity", caller.Identity), ("because", because));
+            ("method", methodName), ("role_needed", needed), ("role", RoleText.Format(role)), ("identity", caller.Identity), ("because", because));
     }
 
-    private string Remedy(Caller caller, Role needed)
+    private string DescribeRemedy(Caller caller, Role needed)
     {
         var entry = caller switch
         {
-            Caller.Process process => $"user:{_roles.Accounts.NameOf(process.Peer.UserId)}",
-            Caller.Certificate { Names: [var name, ..] } => $"cert:{Printable.Text(name, 200)}",
+            Caller.Process process => $"user:{_roles.Accounts.GetUserName(process.Peer.UserId)}",
+            Caller.Certificate { Names: [var name, ..] } => $"cert:{Printable.Escape(name, 200)}",
             Caller.Certificate => "a certificate that has a name",
             _ => "an identifiable caller (one that uses the Unix socket or a certificate)",
         };
-        return $"To allow the call, add {entry} to api.roles.{RoleText.Of(needed)} in {_configurationFile} on this node and send SIGHUP to the daemon. The root user needs no entry.";
+        return $"To allow the call, add {entry} to api.roles.{RoleText.Format(needed)} in {_configurationFile} on this node and send SIGHUP to the daemon. The root user needs no entry.";
     }
 
-    private sealed record Running(Caller Caller, Role Role, MethodAccess Method)
+    private sealed record RunningCall(Caller Caller, Role Role, MethodAccess Method)
     {
         public string Arguments { get; set; } = "";
 
         /// <summary>True for a dry run: the method can change state, but this request does not ask it to.</summary>
-        public bool OnlyLooks { get; set; }
+        public bool IsDryRun { get; set; }
     }
 }

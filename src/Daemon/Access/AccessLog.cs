@@ -13,10 +13,10 @@ internal static partial class AccessLog
     public static partial void Denied(ILogger logger, string who, string role, string method, string needed);
 
     [LoggerMessage(EventId = 6032, Level = LogLevel.Warning, Message = "audit: repeated denial: {What} (x {Count} in {Seconds} s)")]
-    public static partial void Repeated(ILogger logger, string what, long count, int seconds);
+    public static partial void DenialRepeated(ILogger logger, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6033, Level = LogLevel.Warning, Message = "audit: {Lost} denials were not logged because there were more than {Max} in one second. All of these attempts were rejected; investigate their source")]
-    public static partial void LeftOut(ILogger logger, long lost, int max);
+    public static partial void DenialsDropped(ILogger logger, long lost, int max);
 
     [LoggerMessage(EventId = 6034, Level = LogLevel.Warning, Message =
         "{Path} lists {Grantee}, but this host has no such account, so the entry has no effect here. Create the account and send SIGHUP, or use its numeric id")]
@@ -30,10 +30,10 @@ internal static partial class AccessLog
 
     [LoggerMessage(EventId = 6037, Level = LogLevel.Warning, Message =
         "api.roles grants roles to local users, but only the owner and group can access the socket directory {Directory}. Run: chmod o+x {Directory}")]
-    public static partial void DirectoryClosed(ILogger logger, string directory);
+    public static partial void SocketDirectoryInaccessible(ILogger logger, string directory);
 
     [LoggerMessage(EventId = 6050, Level = LogLevel.Information, Message = "listening for remote clients at {Address} with the certificate {Subject}, valid until {Until}")]
-    public static partial void TcpServed(ILogger logger, string address, string subject, string until);
+    public static partial void TcpListening(ILogger logger, string address, string subject, string until);
 
     [LoggerMessage(EventId = 6051, Level = LogLevel.Information, Message = "reloaded certificates: {Subject}, valid until {Until}; new connections use this certificate")]
     public static partial void CertificateReloaded(ILogger logger, string subject, string until);
@@ -43,11 +43,11 @@ internal static partial class AccessLog
 
     [LoggerMessage(EventId = 6053, Level = LogLevel.Warning, Message =
         "the certificate {File} or one of its CA certificates expires in {Days} days, on {Until}; remote clients will then be rejected. Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
-    public static partial void CertificateEnding(ILogger logger, string file, int days, string until);
+    public static partial void CertificateExpiring(ILogger logger, string file, int days, string until);
 
     [LoggerMessage(EventId = 6054, Level = LogLevel.Error, Message =
         "the certificate {File} or one of its CA certificates expired on {Until}; remote clients are rejected. Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
-    public static partial void CertificateEnded(ILogger logger, string file, string until);
+    public static partial void CertificateExpired(ILogger logger, string file, string until);
 
     [LoggerMessage(EventId = 6055, Level = LogLevel.Warning, Message = "rejected a connection from {Remote}: {Why}")]
     public static partial void ConnectionRefused(ILogger logger, string remote, string why);

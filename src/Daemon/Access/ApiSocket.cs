@@ -13,19 +13,19 @@ internal static class ApiSocket
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
     /// <summary>Returns the file mode of the socket. If api.roles grants roles to users other than root and the daemon's user, everyone may connect and the roles restrict the calls.</summary>
-    public static UnixFileMode Mode(bool admitsOthers) => admitsOthers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
+    public static UnixFileMode GetSocketMode(bool allowsOtherUsers) => allowsOtherUsers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
 
     /// <summary>Creates the socket directory and removes a stale socket left by a killed daemon.</summary>
     /// <exception cref="StartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
-    public static void Prepare(string path, bool admitsOthers)
+    public static void Prepare(string path, bool allowsOtherUsers)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
             throw new StartException(ExitCode.Usage, $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
-            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, admitsOthers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
-            CheckWriters(directory);
+            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, allowsOtherUsers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
+            RejectWorldWritable(directory);
             RemoveStale(path);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -35,7 +35,7 @@ internal static class ApiSocket
     }
 
     // In a world-writable directory without the sticky bit, any user could replace the daemon's socket with their own.
-    private static void CheckWriters(string directory)
+    private static void RejectWorldWritable(string directory)
     {
         var mode = File.GetUnixFileMode(directory);
         if ((mode & UnixFileMode.OtherWrite) != 0 && (mode & UnixFileMode.StickyBit) == 0)

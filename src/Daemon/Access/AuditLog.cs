@@ -24,64 +24,64 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     public const string NoMethod = "none";
 
     private readonly Lock _gate = new();
-    private readonly LineFolding _folding = new(time);
+    private readonly LogRateLimiter _limiter = new(time);
 
     /// <summary>Logs a completed state-changing call.</summary>
-    public void Called(string who, string role, string method, string arguments, string outcome) => AccessLog.Called(logger, who, role, method, arguments, outcome);
+    public void LogCall(string caller, string role, string method, string arguments, string outcome) => AccessLog.Called(logger, caller, role, method, arguments, outcome);
 
     /// <summary>Logs a denied call. This is the only place that counts denials, by method and by the caller's role. All unknown methods share one counter.</summary>
-    public void Denied(string who, string role, string method, string needed)
+    public void LogDenial(string caller, string role, string method, string needed)
     {
-        var what = $"{who} {method}";
-        counters.Denied(needed == NoMethod ? "unknown" : method, role);
+        var key = $"{caller} {method}";
+        counters.RecordDeniedCall(needed == NoMethod ? "unknown" : method, role);
         lock (_gate)
         {
-            TellFolded(_folding.Due());
-            if (_folding.Admit(what)) AccessLog.Denied(logger, who, role, Printable.Text(method, OutcomeCharactersMax), needed);
+            LogRepeats(_limiter.TakeDueSummaries());
+            if (_limiter.ShouldLog(key)) AccessLog.Denied(logger, caller, role, Printable.Escape(method, OutcomeCharactersMax), needed);
         }
     }
 
     /// <summary>Logs a connection that was rejected before it could make a call.</summary>
-    public void ConnectionRefused(string remote, string why)
+    public void LogRejectedConnection(string remote, string reason)
     {
         var source = remote.LastIndexOf(':') is > 0 and var port ? remote[..port] : remote;   // drop the port, which differs for each attempt
         lock (_gate)
         {
-            TellFolded(_folding.Due());
-            if (_folding.Admit($"a connection from {source}: {Printable.Text(why, OutcomeCharactersMax)}")) AccessLog.ConnectionRefused(logger, remote, Printable.Text(why, OutcomeCharactersMax));
+            LogRepeats(_limiter.TakeDueSummaries());
+            if (_limiter.ShouldLog($"a connection from {source}: {Printable.Escape(reason, OutcomeCharactersMax)}")) AccessLog.ConnectionRefused(logger, remote, Printable.Escape(reason, OutcomeCharactersMax));
         }
     }
 
     /// <summary>Logs the summaries of repeated denials that are due. Called about once per second.</summary>
     public void Flush()
     {
-        lock (_gate) TellFolded(_folding.Due());
+        lock (_gate) LogRepeats(_limiter.TakeDueSummaries());
     }
 
     /// <summary>Logs all remaining summaries of repeated denials. Called at shutdown.</summary>
     public void FlushAll()
     {
-        lock (_gate) TellFolded(_folding.All());
+        lock (_gate) LogRepeats(_limiter.TakeAllSummaries());
     }
 
     /// <summary>Formats the arguments of a request as one line.</summary>
-    public static string Arguments(object request)
+    public static string FormatArguments(object request)
     {
         if (request is not IMessage message) return "";
         var bytes = message.CalculateSize();
-        return bytes > ArgumentBytesMax ? $"{bytes} bytes" : Printable.Text(JsonFormatter.Default.Format(message), ArgumentCharactersMax);
+        return bytes > ArgumentBytesMax ? $"{bytes} bytes" : Printable.Escape(JsonFormatter.Default.Format(message), ArgumentCharactersMax);
     }
 
     /// <summary>Formats the outcome of a call as one line.</summary>
-    public static string Outcome(Status status) =>
-        status.StatusCode == StatusCode.OK ? Done : $"{status.StatusCode}: {Printable.Text(status.Detail, OutcomeCharactersMax)}";
+    public static string FormatOutcome(Status status) =>
+        status.StatusCode == StatusCode.OK ? Done : $"{status.StatusCode}: {Printable.Escape(status.Detail, OutcomeCharactersMax)}";
 
-    private void TellFolded(IReadOnlyList<LineFolding.Folded> lines)
+    private void LogRepeats(IReadOnlyList<LogRateLimiter.RepeatSummary> lines)
     {
-        foreach (var line in lines) AccessLog.Repeated(logger, line.What, line.Count, line.Seconds);
-        var lost = _folding.TakeLost();
+        foreach (var line in lines) AccessLog.DenialRepeated(logger, line.What, line.Count, line.Seconds);
+        var lost = _limiter.TakeDroppedCount();
         if (lost == 0) return;
-        counters.AuditDropped(lost);
-        AccessLog.LeftOut(logger, lost, LineFolding.LinesPerSecondMax);
+        counters.RecordDroppedAuditLines(lost);
+        AccessLog.DenialsDropped(logger, lost, LogRateLimiter.LinesPerSecondMax);
     }
 }

@@ -29,22 +29,22 @@ internal abstract record Caller
     /// <summary>A client with a certificate issued by one of the configured certificate authorities.</summary>
     public sealed record Certificate(IReadOnlyList<string> Names) : Caller
     {
-        public override string Identity => Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Text(Names[0], NameMax)}";
+        public override string Identity => Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Escape(Names[0], MaxNameLength)}";
     }
 
     /// <summary>A caller with neither Unix peer credentials nor a client certificate.</summary>
-    public sealed record Stranger : Caller
+    public sealed record Anonymous : Caller
     {
         public override string Identity => "unknown";
     }
 
-    private const int NameMax = 200;
+    private const int MaxNameLength = 200;
 
     /// <summary>Identifies the caller of a gRPC call.</summary>
-    public static Caller Of(ServerCallContext context)
+    public static Caller From(ServerCallContext context)
     {
         if (context.GetUnixPeer() is { } peer) return new Process(peer, context.GetUnixGroups());
         if (context.GetClientCertificate() is { } certificate) return Certificates.GetValue(certificate, static found => new Certificate(CertificateNames.Of(found)));
-        return new Stranger();
+        return new Anonymous();
     }
 }

@@ -16,33 +16,33 @@ namespace Membership.Daemon.Access;
 
 /// <summary>Sets up client access to the API: the listeners, authentication, authorization and the audit log.</summary>
 /// <remarks>Created before the server starts. The background loop and <see cref="Apply"/> may run on any thread.</remarks>
-internal sealed class ClientAccess : IAbility
+internal sealed class ClientAccess : IDaemonModule
 {
     /// <summary>A daily warning is logged for a certificate that expires within this period.</summary>
-    public static readonly TimeSpan EndingWithin = TimeSpan.FromDays(14);
+    public static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(14);
 
-    private static readonly TimeSpan AuditPace = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan CertificatePace = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan WarnPace = TimeSpan.FromDays(1);
+    private static readonly TimeSpan AuditFlushInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CertificateCheckInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ExpiryWarningInterval = TimeSpan.FromDays(1);
 
     private readonly ClusterConfiguration _configuration;
     private readonly string _socket;
-    private readonly string _lanes;
+    private readonly string _fastPathSocket;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly AuditLog _audit;
     private readonly TlsCredentials? _credentials;
     private readonly TlsListener? _tls;
-    private long? _warned;
+    private long? _lastExpiryWarning;
 
     private ClientAccess(ClusterConfiguration configuration, string socket, (IPEndPoint At, IPNetwork? Awaited)? tcp, TlsCredentials? credentials, ILogger logger, DaemonCounters counters, TimeProvider time)
     {
-        (_configuration, _socket, _lanes, _credentials, _logger, _time) = (configuration, socket, socket + LaneDoor.Suffix, credentials, logger, time);
+        (_configuration, _socket, _fastPathSocket, _credentials, _logger, _time) = (configuration, socket, socket + FastPathListener.Suffix, credentials, logger, time);
         _audit = new AuditLog(logger, _time, counters);
         Control = new AccessControl(MethodTable.Read(), ReadRoles(configuration.Api), _audit, configuration.File);
-        if (tcp is not { } place || credentials is null) return;
-        _tls = new TlsListener(place.At, credentials) { Refused = _audit.ConnectionRefused, Within = place.Awaited };
-        credentials.Changed += identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, Date(identity.ExpiresAt));
+        if (tcp is not { } endpoint || credentials is null) return;
+        _tls = new TlsListener(endpoint.At, credentials) { Refused = _audit.LogRejectedConnection, Within = endpoint.Awaited };
+        credentials.Changed += identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
         credentials.Refused += refused => AccessLog.CertificateNotReloaded(_logger, refused.Message);
     }
 
@@ -50,7 +50,7 @@ internal sealed class ClientAccess : IAbility
     public AccessControl Control { get; }
 
     /// <summary>The time until the TCP listener's certificate or one of its CA certificates expires. Negative after expiry, and null without a TCP listener.</summary>
-    public TimeSpan? CertificateLeft => _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
+    public TimeSpan? CertificateTimeRemaining => _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
 
     /// <summary>Loads the roles and certificates and prepares the socket directory.</summary>
     /// <param name="configuration">The cluster configuration.</param>
@@ -62,55 +62,55 @@ internal sealed class ClientAccess : IAbility
     /// <exception cref="StartException">Exit code 78: a certificate cannot be used. Exit code 74: the socket path cannot be used.</exception>
     public static ClientAccess Open(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
     {
-        var access = Make(configuration, self, socket, logger, counters, time);
-        ApiSocket.Prepare(socket, access.Control.Roles.AdmitsOthers);
+        var access = Create(configuration, self, socket, logger, counters, time);
+        ApiSocket.Prepare(socket, access.Control.Roles.AllowsOtherUsers);
         access.CheckDirectory();
         return access;
     }
 
     /// <summary>Returns the gRPC server's settings and listeners. Every call is authorized by <see cref="Control"/> and counted in the metrics.</summary>
-    public GrpcServerSettings Settings(GrpcServerOptions options, CallMetrics calls, ILoggerFactory loggers) => new()
+    public GrpcServerSettings CreateServerSettings(GrpcServerOptions options, CallMetrics calls, ILoggerFactory loggers) => new()
     {
         SocketPath = _socket,
-        SocketMode = ApiSocket.Mode(Control.Roles.AdmitsOthers),
-        SocketRefused = _audit.ConnectionRefused,
+        SocketMode = ApiSocket.GetSocketMode(Control.Roles.AllowsOtherUsers),
+        SocketRefused = _audit.LogRejectedConnection,
         Tls = _tls,
-        Options = calls.Measure(Control.Guard(options)),
+        Options = calls.Instrument(Control.WithAuthorization(options)),
         LoggerFactory = loggers,
     };
 
     /// <summary>Opens the fast-path socket for local sessions, with the same permissions as the API socket. Returns null if its path would be too long for a Unix socket.</summary>
     /// <exception cref="StartException">Exit code 74: the socket path cannot be used.</exception>
-    public LaneDoor? OpenLanes(ClientSockets? sockets, int requestBytesMax)
+    public FastPathListener? OpenFastPathListener(ClientSockets? sockets, int requestBytesMax)
     {
-        if (sockets is null || Encoding.UTF8.GetByteCount(_lanes) > ConfigurationReader.SocketPathBytesMax) return null;
-        ApiSocket.Prepare(_lanes, Control.Roles.AdmitsOthers);
+        if (sockets is null || Encoding.UTF8.GetByteCount(_fastPathSocket) > ConfigurationReader.SocketPathBytesMax) return null;
+        ApiSocket.Prepare(_fastPathSocket, Control.Roles.AllowsOtherUsers);
         try
         {
-            return new LaneDoor(_lanes, ApiSocket.Mode(Control.Roles.AdmitsOthers), sockets, requestBytesMax);
+            return new FastPathListener(_fastPathSocket, ApiSocket.GetSocketMode(Control.Roles.AllowsOtherUsers), sockets, requestBytesMax);
         }
-        catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or SocketException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{_lanes}: cannot listen on the fast-path socket for local sessions: {unusable.Message} Choose another socket with --socket PATH.");
+            throw new StartException(ExitCode.InputOutput, $"{_fastPathSocket}: cannot listen on the fast-path socket for local sessions: {error.Message} Choose another socket with --socket PATH.");
         }
     }
 
     /// <summary>Logs the address for remote clients. Called once the server is listening.</summary>
-    public void Started()
+    public void LogStarted()
     {
         if (_tls is null || _credentials is null) return;
         var identity = _credentials.Current;
         if (_tls.Within is { } awaited) AccessLog.NoAddressYet(_logger, awaited.ToString());
-        AccessLog.TcpServed(_logger, _tls.Address.ToString(), identity.Certificate.Subject, Date(identity.ExpiresAt));
-        WarnOfTheEnd();
+        AccessLog.TcpListening(_logger, _tls.Address.ToString(), identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
+        WarnIfCertificateExpiring();
     }
 
     /// <summary>Applies the roles of a reloaded configuration, updates the socket permissions to match, and reloads the certificates if they have changed.</summary>
     public void Apply(ApiConfiguration api)
     {
         var roles = ReadRoles(api);
-        Control.Replace(roles);
-        foreach (var socket in new[] { _socket, _lanes }.Where(File.Exists)) File.SetUnixFileMode(socket, ApiSocket.Mode(roles.AdmitsOthers));
+        Control.ReplaceRoles(roles);
+        foreach (var socket in new[] { _socket, _fastPathSocket }.Where(File.Exists)) File.SetUnixFileMode(socket, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
         CheckDirectory();
         AccessLog.RolesReloaded(_logger, _configuration.File, api.Roles.Count);
         _tls?.Refresh();
@@ -120,25 +120,25 @@ internal sealed class ClientAccess : IAbility
     public void Reload(ConfigurationResult file)
     {
         if (file.Configuration is { } read) Apply(read.Api);
-        foreach (var mistake in file.Mistakes) AccessLog.RolesNotReloaded(_logger, mistake.ToString());
+        foreach (var error in file.Errors) AccessLog.RolesNotReloaded(_logger, error.ToString());
     }
 
-    IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
+    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
     /// <summary>Periodically flushes the audit log, reloads changed certificates and warns before they expire. Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(AuditPace, _time);
-        var looked = _time.GetTimestamp();
+        using var timer = new PeriodicTimer(AuditFlushInterval, _time);
+        var lastCheck = _time.GetTimestamp();
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))
             {
                 _audit.Flush();
-                if (_time.GetElapsedTime(looked) < CertificatePace) continue;
-                looked = _time.GetTimestamp();
+                if (_time.GetElapsedTime(lastCheck) < CertificateCheckInterval) continue;
+                lastCheck = _time.GetTimestamp();
                 _tls?.Refresh();
-                WarnOfTheEnd();
+                WarnIfCertificateExpiring();
             }
         }
         catch (OperationCanceledException)
@@ -148,47 +148,47 @@ internal sealed class ClientAccess : IAbility
         _audit.FlushAll();
     }
 
-    private static ClientAccess Make(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
+    private static ClientAccess Create(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
     {
         if (configuration.Api.Tcp is not { } tcp) return new ClientAccess(configuration, socket, null, null, logger, counters, time);
-        var place = TcpPlace.Resolve(tcp, self.Links.Select(link => link.Address), TcpPlace.OfThisMachine());
+        var endpoint = TcpListenAddress.Resolve(tcp, self.Links.Select(link => link.Address), TcpListenAddress.GetHostAddresses());
         try
         {
-            return new ClientAccess(configuration, socket, place, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time);
+            return new ClientAccess(configuration, socket, endpoint, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time);
         }
-        catch (TlsFileException unusable)
+        catch (TlsFileException error)
         {
-            throw new StartException(ExitCode.Configuration, $"{unusable.Message} (api.tls of {configuration.File})");
+            throw new StartException(ExitCode.Configuration, $"{error.Message} (api.tls of {configuration.File})");
         }
     }
 
-    private RoleBook ReadRoles(ApiConfiguration api)
+    private RoleAssignments ReadRoles(ApiConfiguration api)
     {
-        var roles = new RoleBook(api.Roles, LocalAccounts.Read(), UnixPeer.OwnUserId);
-        foreach (var unknown in roles.Unknown) AccessLog.UnknownGrantee(_logger, unknown.Path, Printable.Text(unknown.Text));
+        var roles = new RoleAssignments(api.Roles, LocalAccounts.Read(), UnixPeer.OwnUserId);
+        foreach (var unknown in roles.UnresolvedGrants) AccessLog.UnknownGrantee(_logger, unknown.Path, Printable.Escape(unknown.Text));
         return roles;
     }
 
     private void CheckDirectory()
     {
         var directory = Path.GetDirectoryName(_socket)!;   // the path is absolute
-        if (Control.Roles.AdmitsOthers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0) AccessLog.DirectoryClosed(_logger, directory);
+        if (Control.Roles.AllowsOtherUsers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0) AccessLog.SocketDirectoryInaccessible(_logger, directory);
     }
 
-    private void WarnOfTheEnd()
+    private void WarnIfCertificateExpiring()
     {
-        if (_credentials is null || CertificateLeft is not { } left) return;
+        if (_credentials is null || CertificateTimeRemaining is not { } remaining) return;
         var until = _credentials.Current.ExpiresAt;
-        if (left > EndingWithin)
+        if (remaining > ExpiryWarningPeriod)
         {
-            _warned = null;
+            _lastExpiryWarning = null;
             return;
         }
-        if (_warned is { } before && _time.GetElapsedTime(before) < WarnPace) return;
-        _warned = _time.GetTimestamp();
-        if (left <= TimeSpan.Zero) AccessLog.CertificateEnded(_logger, _configuration.Api.Tls.Certificate, Date(until));
-        else AccessLog.CertificateEnding(_logger, _configuration.Api.Tls.Certificate, (int)left.TotalDays, Date(until));
+        if (_lastExpiryWarning is { } before && _time.GetElapsedTime(before) < ExpiryWarningInterval) return;
+        _lastExpiryWarning = _time.GetTimestamp();
+        if (remaining <= TimeSpan.Zero) AccessLog.CertificateExpired(_logger, _configuration.Api.Tls.Certificate, FormatDate(until));
+        else AccessLog.CertificateExpiring(_logger, _configuration.Api.Tls.Certificate, (int)remaining.TotalDays, FormatDate(until));
     }
 
-    private static string Date(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+    private static string FormatDate(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }

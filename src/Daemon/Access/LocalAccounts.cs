@@ -14,36 +14,36 @@ internal sealed class LocalAccounts
     /// <param name="group">Lines of group(5).</param>
     public LocalAccounts(IEnumerable<string> passwd, IEnumerable<string> group)
     {
-        foreach (var (name, id) in passwd.Select(Entry).OfType<(string, uint)>())
+        foreach (var (name, id) in passwd.Select(ParseEntry).OfType<(string, uint)>())
         {
             _users.TryAdd(name, id);
             _names.TryAdd(id, name);
         }
-        foreach (var (name, id) in group.Select(Entry).OfType<(string, uint)>()) _groups.TryAdd(name, id);
+        foreach (var (name, id) in group.Select(ParseEntry).OfType<(string, uint)>()) _groups.TryAdd(name, id);
     }
 
     /// <summary>Reads the local account files. An unreadable file is treated as empty.</summary>
-    public static LocalAccounts Read() => new(Lines("/etc/passwd"), Lines("/etc/group"));
+    public static LocalAccounts Read() => new(ReadLinesOrEmpty("/etc/passwd"), ReadLinesOrEmpty("/etc/group"));
 
     /// <summary>Resolves a user name or numeric id to a uid. Returns null for an unknown name.</summary>
-    public uint? User(string text) => Number(text) ?? (_users.TryGetValue(text, out var id) ? id : null);
+    public uint? FindUserId(string text) => ParseId(text) ?? (_users.TryGetValue(text, out var id) ? id : null);
 
     /// <summary>Resolves a group name or numeric id to a gid. Returns null for an unknown name.</summary>
-    public uint? Group(string text) => Number(text) ?? (_groups.TryGetValue(text, out var id) ? id : null);
+    public uint? FindGroupId(string text) => ParseId(text) ?? (_groups.TryGetValue(text, out var id) ? id : null);
 
     /// <summary>Returns the user name for a uid, or the uid as text if it has no name.</summary>
-    public string NameOf(uint user) => _names.GetValueOrDefault(user) ?? user.ToString(CultureInfo.InvariantCulture);
+    public string GetUserName(uint user) => _names.GetValueOrDefault(user) ?? user.ToString(CultureInfo.InvariantCulture);
 
     // The line format is name:password:id:...
-    private static (string Name, uint Id)? Entry(string line)
+    private static (string Name, uint Id)? ParseEntry(string line)
     {
         var fields = line.Split(':');
-        return fields.Length >= 3 && fields[0].Length > 0 && Number(fields[2]) is { } id ? (fields[0], id) : null;
+        return fields.Length >= 3 && fields[0].Length > 0 && ParseId(fields[2]) is { } id ? (fields[0], id) : null;
     }
 
-    private static uint? Number(string text) => uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static uint? ParseId(string text) => uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static string[] Lines(string file)
+    private static string[] ReadLinesOrEmpty(string file)
     {
         try
         {

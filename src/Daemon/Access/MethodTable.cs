@@ -5,15 +5,15 @@ namespace Membership.Daemon.Access;
 
 /// <summary>The access requirements of one gRPC method.</summary>
 /// <param name="Name">The full method name without the leading slash, such as <c>membership.v1.AdminService/Leave</c>.</param>
-/// <param name="Needed">The lowest role that may call the method.</param>
+/// <param name="RequiredRole">The lowest role that may call the method.</param>
 /// <param name="Mutates">True if the method changes state. Every call to such a method is audited.</param>
-internal sealed record MethodAccess(string Name, Role Needed, bool Mutates);
+internal sealed record MethodAccess(string Name, Role RequiredRole, bool Mutates);
 
 /// <summary>Maps each gRPC method to the role that it requires, as declared in the proto descriptors. All calls to a method that is not in the table are denied.</summary>
 internal sealed class MethodTable
 {
     /// <summary>The standard gRPC health and reflection services, whose proto files declare no roles. They are read-only, so the read role is sufficient.</summary>
-    private static readonly (ServiceDescriptor Service, Role Needed)[] Standard =
+    private static readonly (ServiceDescriptor Service, Role Needed)[] StandardServices =
     [
         (global::Grpc.Health.V1.Health.Descriptor, Role.Read),
         (global::Grpc.Reflection.V1.ServerReflection.Descriptor, Role.Read),
@@ -30,7 +30,7 @@ internal sealed class MethodTable
             var needed = options?.GetExtension(AccessExtensions.Role) ?? Role.Unspecified;
             if (needed != Role.Unspecified) Add(method, needed, options!.GetExtension(AccessExtensions.Mutates));   // options is not null, because it supplied the role
         }
-        foreach (var (service, needed) in Standard)
+        foreach (var (service, needed) in StandardServices)
         {
             foreach (var method in service.Methods) Add(method, needed, mutates: false);
         }
@@ -43,7 +43,7 @@ internal sealed class MethodTable
     public static MethodTable Read() => new(Services());
 
     /// <summary>Builds a table for the given services. Used by tests.</summary>
-    internal static MethodTable Of(IEnumerable<ServiceDescriptor> services) => new(services);
+    internal static MethodTable Create(IEnumerable<ServiceDescriptor> services) => new(services);
 
     /// <summary>Returns every service declared in this project's proto files.</summary>
     public static IReadOnlyList<ServiceDescriptor> Services() =>

@@ -106,7 +106,7 @@ internal sealed record CommandLine
     ];
 
     /// <summary>The options that cannot be combined with --witness.</summary>
-    private static readonly string[] OfNodes = ["--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json", "--replay"];
+    private static readonly string[] NodeOnlyOptions = ["--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json", "--replay"];
 
     /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
     /// <exception cref="StartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
@@ -118,48 +118,48 @@ internal sealed record CommandLine
         {
             var equals = arguments[i].StartsWith("--", StringComparison.Ordinal) ? arguments[i].IndexOf('=') : -1;
             var name = equals < 0 ? arguments[i] : arguments[i][..equals];
-            var attached = equals < 0 ? null : arguments[i][(equals + 1)..];
-            if (!seen.Add(name)) throw Usage($"{Printable.Value(name)} is specified twice");
-            string Value()
+            var inlineValue = equals < 0 ? null : arguments[i][(equals + 1)..];
+            if (!seen.Add(name)) throw UsageError($"{Printable.Quote(name)} is specified twice");
+            string ReadValue()
             {
-                var value = attached ?? (i + 1 < arguments.Count ? arguments[++i] : null);
-                if (string.IsNullOrEmpty(value) || attached is null && value.StartsWith("--", StringComparison.Ordinal)) throw Usage($"{name} needs a value");
+                var value = inlineValue ?? (i + 1 < arguments.Count ? arguments[++i] : null);
+                if (string.IsNullOrEmpty(value) || inlineValue is null && value.StartsWith("--", StringComparison.Ordinal)) throw UsageError($"{name} needs a value");
                 return value;
             }
-            var optional = attached ?? (i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-') ? arguments[i + 1] : null);
-            if (attached is not null && IsFlag(name)) throw Usage($"{name} takes no value");
+            var optional = inlineValue ?? (i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-') ? arguments[i + 1] : null);
+            if (inlineValue is not null && IsFlag(name)) throw UsageError($"{name} takes no value");
             switch (name)
             {
-                case "--config": line = line with { ConfigFile = Value() }; break;
-                case "--node": line = line with { Node = Value() }; break;
-                case "--state-dir": line = line with { StateDirectory = Value() }; break;
-                case "--keeper-dir": line = line with { KeeperDirectory = Value() }; break;
-                case "--socket": line = line with { Socket = Value() }; break;
-                case "--page": line = line with { Page = ParsePage(Value()) }; break;
-                case "--log-format": line = line with { LogFormat = ParseFormat(Value()) }; break;
-                case "--log-level": line = line with { LogLevel = ParseLevel(Value()) }; break;
+                case "--config": line = line with { ConfigFile = ReadValue() }; break;
+                case "--node": line = line with { Node = ReadValue() }; break;
+                case "--state-dir": line = line with { StateDirectory = ReadValue() }; break;
+                case "--keeper-dir": line = line with { KeeperDirectory = ReadValue() }; break;
+                case "--socket": line = line with { Socket = ReadValue() }; break;
+                case "--page": line = line with { Page = ParsePage(ReadValue()) }; break;
+                case "--log-format": line = line with { LogFormat = ParseFormat(ReadValue()) }; break;
+                case "--log-level": line = line with { LogLevel = ParseLevel(ReadValue()) }; break;
                 case "--allow-fault-injection": line = line with { AllowFaultInjection = true }; break;
                 case "--accept-new-identity": line = line with { AcceptNewIdentity = true }; break;
                 case "--version": line = line with { ShowVersion = true }; break;
                 case "--help" or "-h": line = line with { ShowHelp = true }; break;
                 case "--effective": line = line with { Effective = true }; break;
                 case "--json": line = line with { Json = true }; break;
-                case "--replay": line = line with { Replay = Value() }; break;
+                case "--replay": line = line with { Replay = ReadValue() }; break;
                 case "--witness": line = line with { Witness = true }; break;
                 case "--check-config":
-                    if (optional is not null && attached is null) i++;
+                    if (optional is not null && inlineValue is null) i++;
                     line = line with { CheckConfig = true, ConfigFile = optional ?? line.ConfigFile };
                     break;
-                default: throw Unknown(name);
+                default: throw UnknownOptionError(name);
             }
         }
-        if (!line.CheckConfig && (line.Effective || line.Json)) throw Usage($"{(line.Effective ? "--effective" : "--json")} requires --check-config");
-        return line.Witness ? OfWitness(line, seen) : line;
+        if (!line.CheckConfig && (line.Effective || line.Json)) throw UsageError($"{(line.Effective ? "--effective" : "--json")} requires --check-config");
+        return line.Witness ? ApplyWitnessDefaults(line, seen) : line;
     }
 
-    private static CommandLine OfWitness(CommandLine line, HashSet<string> seen)
+    private static CommandLine ApplyWitnessDefaults(CommandLine line, HashSet<string> seen)
     {
-        if (OfNodes.FirstOrDefault(seen.Contains) is { } wrong) throw Usage($"{wrong} cannot be used with --witness");
+        if (NodeOnlyOptions.FirstOrDefault(seen.Contains) is { } wrong) throw UsageError($"{wrong} cannot be used with --witness");
         if (!seen.Contains("--state-dir")) line = line with { StateDirectory = DefaultWitnessStateDirectory };
         return line.ConfigFile == DefaultConfig && !seen.Contains("--config") ? line with { ConfigFile = DefaultWitnessConfig } : line;
     }
@@ -168,14 +168,14 @@ internal sealed record CommandLine
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
 
     private static IPEndPoint ParsePage(string text) =>
-        Units.TryEndPoint(text, out var at) && at.Port != 0 ? at : throw Usage($"--page {Printable.Value(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
+        Units.TryParseEndPoint(text, out var at) && at.Port != 0 ? at : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
     private static LogFormat ParseFormat(string text) => text switch
     {
         "text" => Base.LogFormat.Text,
         "json" => Base.LogFormat.Json,
         "systemd" => Base.LogFormat.Systemd,
-        _ => throw Usage($"--log-format {Printable.Value(text)} is invalid; expected text, json or systemd"),
+        _ => throw UsageError($"--log-format {Printable.Quote(text)} is invalid; expected text, json or systemd"),
     };
 
     private static LogLevel ParseLevel(string text) => text switch
@@ -185,14 +185,14 @@ internal sealed record CommandLine
         "information" or "info" => LogLevel.Information,
         "debug" => LogLevel.Debug,
         "trace" => LogLevel.Trace,
-        _ => throw Usage($"--log-level {Printable.Value(text)} is invalid; expected error, warning, information, debug or trace"),
+        _ => throw UsageError($"--log-level {Printable.Quote(text)} is invalid; expected error, warning, information, debug or trace"),
     };
 
-    private static StartException Unknown(string name)
+    private static StartException UnknownOptionError(string name)
     {
-        var nearest = NearestKey.Of(name, Options);
-        return Usage($"unknown option {Printable.Value(name)}{(nearest is null ? "" : $"; did you mean {nearest}?")}");
+        var nearest = NearestKey.Find(name, Options);
+        return UsageError($"unknown option {Printable.Quote(name)}{(nearest is null ? "" : $"; did you mean {nearest}?")}");
     }
 
-    private static StartException Usage(string text) => new(ExitCode.Usage, $"membershipd: {text}. See membershipd --help.");
+    private static StartException UsageError(string text) => new(ExitCode.Usage, $"membershipd: {text}. See membershipd --help.");
 }

@@ -6,7 +6,7 @@ internal static class ExitCode
     public const int Ok = 0;
 
     /// <summary><c>--replay</c> found that this version makes a different decision than the recorded one.</summary>
-    public const int Differs = 1;
+    public const int ReplayMismatch = 1;
 
     /// <summary>The command line is invalid.</summary>
     public const int Usage = 64;

@@ -16,14 +16,14 @@ internal readonly struct FileSystemState
     private readonly ulong _blocks;
     private readonly ulong _blocksFree;   // includes the blocks reserved for root
 
-    public readonly ulong BlocksLeft;
+    public readonly ulong BlocksAvailable;
 
     /// <summary>The total number of inodes, or 0 if the file system does not count them.</summary>
-    public readonly ulong Files;
+    public readonly ulong Inodes;
 
     private readonly ulong _filesFree;
 
-    public readonly ulong FilesLeft;
+    public readonly ulong InodesAvailable;
 
     private readonly ulong _id;
     private readonly ulong _flags;

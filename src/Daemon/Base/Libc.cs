@@ -146,10 +146,10 @@ internal static unsafe partial class Libc
     public static string Message(int errno) => Marshal.GetPInvokeErrorMessage(errno);
 
     /// <summary>Sets an integer socket option. On failure, returns false and leaves the cause in <see cref="Errno"/>.</summary>
-    public static bool TrySet(int descriptor, int level, int option, int value) => SetOption(descriptor, level, option, &value, sizeof(int)) == 0;
+    public static bool TrySetSocketOption(int descriptor, int level, int option, int value) => SetOption(descriptor, level, option, &value, sizeof(int)) == 0;
 
     /// <summary>Reads an integer socket option. Returns 0 on failure.</summary>
-    public static int Get(int descriptor, int level, int option)
+    public static int GetSocketOption(int descriptor, int level, int option)
     {
         var value = 0;
         var length = (uint)sizeof(int);

@@ -24,7 +24,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message =
         "node {Self}: {What}; that node is flapping (it repeatedly dropped out within seconds of joining). Check its links, its load and its log")]
-    public static partial void HeldOut(ILogger logger, string self, string what);
+    public static partial void FlappingNodeExcluded(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1006, Level = LogLevel.Warning, Message =
         "node {Self}: {What}. Find out what stalled the process (high load, swapping, a paused virtual machine), then raise timing.token above the longest stall")]
@@ -52,7 +52,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1015, Level = LogLevel.Error, Message =
         "node {Self}: {What}, although another incarnation had replaced it: two hosts are alternately acting as the same node. Stop one of them; a cloned host needs its own node name, id and addresses")]
-    public static partial void Twins(ILogger logger, string self, string what);
+    public static partial void DuplicateNode(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1020, Level = LogLevel.Error, Message =
         "node {Self}: link {Link} cannot bind to {Address}: {Why} (errno {Errno}); retrying every second, other links are not affected. Assign that address to this host, or correct nodes in the configuration")]
@@ -90,7 +90,7 @@ internal static partial class Log
     public static partial void SlowInput(ILogger logger, string self, string input, long processorMs, long linkDownMs);
 
     [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message = "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
-    public static partial void LinesLeftOut(ILogger logger, string self, long lost, int max);
+    public static partial void LinesSuppressed(ILogger logger, string self, long lost, int max);
 
     [LoggerMessage(EventId = 1099, Level = LogLevel.Information, Message = "node {Self}: {What} (x {Count} in {Seconds} s)")]
     public static partial void Repeated(ILogger logger, string self, string what, long count, int seconds);
@@ -114,7 +114,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 6004, Level = LogLevel.Warning, Message =
         "node {Node} could not leave the cluster within {LimitMs} ms and is stopping anyway; the other nodes will detect this within the failure detection time of their timing profile")]
-    public static partial void LeaveTooSlow(ILogger logger, string node, long limitMs);
+    public static partial void LeaveTimedOut(ILogger logger, string node, long limitMs);
 
     [LoggerMessage(EventId = 6005, Level = LogLevel.Critical, Message = "node {Node} is stopping with exit code {Code}: {Why}")]
     public static partial void RingEnded(ILogger logger, string node, int code, string why);
@@ -140,23 +140,23 @@ internal static partial class Log
     public static partial void KeysNotReloaded(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6060, Level = LogLevel.Information, Message = "node {Node}: a new cluster configuration is active; its nodes are {Nodes}")]
-    public static partial void ConfigurationInForce(ILogger logger, string node, string nodes);
+    public static partial void ConfigurationActivated(ILogger logger, string node, string nodes);
 
     [LoggerMessage(EventId = 6061, Level = LogLevel.Warning, Message = "node {Node}: the configuration files have not been applied: {Why}. See mbr config diff")]
-    public static partial void ConfigurationWaits(ILogger logger, string node, string why);
+    public static partial void ConfigurationNotApplied(ILogger logger, string node, string why);
 
     [LoggerMessage(EventId = 6062, Level = LogLevel.Error, Message =
         "node {Node} cannot apply the active cluster configuration and keeps its previous one: {Why}. Run the same version on all nodes")]
     public static partial void ConfigurationNotUnderstood(ILogger logger, string node, string why);
 
     [LoggerMessage(EventId = 6063, Level = LogLevel.Information, Message = "reloaded configuration {File}: {Result}")]
-    public static partial void ConfigurationRead(ILogger logger, string file, string result);
+    public static partial void ConfigurationReloaded(ILogger logger, string file, string result);
 
     [LoggerMessage(EventId = 6064, Level = LogLevel.Warning, Message = "reloaded configuration {File}: these changes require a restart of this daemon: {What}")]
     public static partial void ConfigurationNeedsRestart(ILogger logger, string file, string what);
 
     [LoggerMessage(EventId = 6065, Level = LogLevel.Error, Message = "configuration reload failed; this node keeps its previous configuration: {Mistake}")]
-    public static partial void ConfigurationNotRead(ILogger logger, string mistake);
+    public static partial void ConfigurationReloadFailed(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6013, Level = LogLevel.Warning, Message = "state directory {Directory}: {Warning}")]
     public static partial void StateWarning(ILogger logger, string directory, string warning);
@@ -165,21 +165,21 @@ internal static partial class Log
     public static partial void FaultInjectionAllowed(ILogger logger);
 
     [LoggerMessage(EventId = 6018, Level = LogLevel.Warning, Message = "client {Who} was disconnected from {What}: {Why} {Then}. Find out why the client is not reading")]
-    public static partial void ClientCut(ILogger logger, string who, string what, string why, string then);
+    public static partial void ClientDisconnected(ILogger logger, string who, string what, string why, string then);
 
     [LoggerMessage(EventId = 6019, Level = LogLevel.Warning, Message = "client disconnected again: {What} (x {Count} in {Seconds} s)")]
-    public static partial void ClientCutAgain(ILogger logger, string what, long count, int seconds);
+    public static partial void ClientDisconnectedAgain(ILogger logger, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6020, Level = LogLevel.Warning, Message =
         "{Lost} client disconnections were not logged because there were more than {Max} in one second; membership_client_disconnects_total counts them")]
-    public static partial void ClientCutsLeftOut(ILogger logger, long lost, int max);
+    public static partial void ClientDisconnectsSuppressed(ILogger logger, long lost, int max);
 
     [LoggerMessage(EventId = 6040, Level = LogLevel.Information, Message = "serving metrics and health checks at {Page}metrics, livez, readyz and healthz")]
-    public static partial void PageServed(ILogger logger, Uri page);
+    public static partial void HttpListening(ILogger logger, Uri page);
 
     [LoggerMessage(EventId = 6041, Level = LogLevel.Warning, Message =
         "cannot export telemetry to the collector {Collector} over {Protocol}; data is lost until the export works again. Check that the collector is running and that telemetry.protocol matches its port")]
-    public static partial void CollectorLost(ILogger logger, Uri collector, string protocol);
+    public static partial void CollectorUnreachable(ILogger logger, Uri collector, string protocol);
 
     [LoggerMessage(EventId = 6042, Level = LogLevel.Information, Message = "telemetry export to the collector {Collector} works again")]
     public static partial void CollectorReached(ILogger logger, Uri collector);
@@ -188,5 +188,5 @@ internal static partial class Log
     public static partial void NotifyFailed(ILogger logger, string state, string why, string socket);
 
     [LoggerMessage(EventId = 6017, Level = LogLevel.Error, Message = "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. Check for high load, swapping or an attached debugger")]
-    public static partial void RingThreadSilent(ILogger logger, long ageMs);
+    public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);
 }

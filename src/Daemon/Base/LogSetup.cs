@@ -13,7 +13,7 @@ internal static class LogSetup
     /// <summary>Creates a logger factory with the given format and minimum level.</summary>
     public static ILoggerFactory Create(LogFormat format, LogLevel level) => LoggerFactory.Create(logging =>
     {
-        Filter(logging, level);
+        AddFilters(logging, level);
         switch (format)
         {
             case LogFormat.Json:
@@ -45,13 +45,13 @@ internal static class LogSetup
     });
 
     /// <summary>Suppresses routine messages from ASP.NET Core and gRPC, unless the log level is debug or trace.</summary>
-    public static void Filter(ILoggingBuilder logging, LogLevel level)
+    public static void AddFilters(ILoggingBuilder logging, LogLevel level)
     {
-        var isSearching = level < LogLevel.Information;
+        var isVerbose = level < LogLevel.Information;
         logging.SetMinimumLevel(level);
-        logging.AddFilter("Microsoft", isSearching ? level : LogLevel.Warning);
+        logging.AddFilter("Microsoft", isVerbose ? level : LogLevel.Warning);
         // gRPC logs an error whenever a client sends garbage or disconnects mid-request. Real service failures are logged separately as event 6900.
-        logging.AddFilter("Grpc", isSearching ? level : LogLevel.Critical);
+        logging.AddFilter("Grpc", isVerbose ? level : LogLevel.Critical);
     }
 
     /// <summary>The default log format: systemd if standard error is connected to the journal, otherwise text.</summary>

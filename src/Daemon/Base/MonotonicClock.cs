@@ -21,5 +21,5 @@ internal sealed class MonotonicClock
     public Instant Now => new(Stopwatch.GetTimestamp() - _origin);
 
     /// <summary>Converts an instant to CLOCK_MONOTONIC nanoseconds. Event streams report this value as <c>t_ns</c>; it is comparable between daemons on the same host.</summary>
-    public long Absolute(Instant instant) => instant.Nanoseconds + _origin;
+    public long ToMonotonicNanoseconds(Instant instant) => instant.Nanoseconds + _origin;
 }

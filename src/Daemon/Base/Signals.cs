@@ -5,18 +5,18 @@ namespace Membership.Daemon.Base;
 /// <summary>Registers handlers for the POSIX signals that request a graceful shutdown or a configuration reload.</summary>
 internal static partial class Signals
 {
-    private const int HangUp = 1;
-    private const nint ByDefault = 0;
+    private const int SigHup = 1;
+    private const nint SigDefault = 0;
 
     /// <summary>Runs an action each time the signal arrives, instead of the signal's default behavior, until the registration is disposed.</summary>
-    public static PosixSignalRegistration On(PosixSignal signal, Action act)
+    public static PosixSignalRegistration Register(PosixSignal signal, Action action)
     {
         // .NET does not handle a signal that was ignored at process start, and nohup ignores SIGHUP. Reset it, or reloading would not work.
-        if (signal == PosixSignal.SIGHUP) _ = SetHandler(HangUp, ByDefault);
+        if (signal == PosixSignal.SIGHUP) _ = SetHandler(SigHup, SigDefault);
         return PosixSignalRegistration.Create(signal, context =>
         {
             context.Cancel = true;   // the process shuts down on its own
-            act();
+            action();
         });
     }
 

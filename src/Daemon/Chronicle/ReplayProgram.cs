@@ -9,62 +9,62 @@ internal static class ReplayProgram
 {
     /// <summary>Replays a decision log and returns the exit code: 0 if all decisions match, 1 if one differs.</summary>
     /// <exception cref="StartException">The file cannot be read.</exception>
-    public static int Run(string name, TextWriter output)
+    public static int Run(string path, TextWriter output)
     {
-        var file = Read(name);
-        var decided = file.Steps.Count(static step => step.Decided.Count > 0);
-        if (file.Head.IsCut) output.WriteLine("The current view had more changes than the log retains. Only earlier views are replayed.");
+        var file = Read(path);
+        var decisionCount = file.Steps.Count(static step => step.Decided.Count > 0);
+        if (file.Header.IsCut) output.WriteLine("The current view had more changes than the log retains. Only earlier views are replayed.");
         if (file.Steps.Count == 0)
         {
-            output.WriteLine($"The log contains no decisions of node {file.Head.Node}.");
+            output.WriteLine($"The log contains no decisions of node {file.Header.Node}.");
             return ExitCode.Ok;
         }
 
-        var difference = Replay(name, file);
+        var difference = Replay(path, file);
         if (difference is null)
         {
-            output.WriteLine($"Replayed {decided} decisions of node {file.Head.Node} (version {file.Head.Version}) from {Text(file.Steps[0].At)} to {Text(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
+            output.WriteLine($"Replayed {decisionCount} decisions of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }
 
-        output.WriteLine($"{Text(difference.At)}, line {difference.Step + 2}, after {difference.After}:");
+        output.WriteLine($"{FormatTime(difference.At)}, line {difference.Step + 2}, after {difference.After}:");
         output.WriteLine($"  recorded decision for {difference.Name}: {difference.Was}");
         output.WriteLine($"  this version ({DaemonVersion.Text}) decides: {difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
-        return ExitCode.Differs;
+        return ExitCode.ReplayMismatch;
     }
 
-    private static DecisionDifference? Replay(string name, DecisionFile file)
+    private static DecisionDifference? Replay(string path, DecisionFile file)
     {
         try
         {
-            return DecisionReplay.Run(new NodeId(file.Head.Node), file.Steps);
+            return DecisionReplay.Run(new NodeId(file.Header.Node), file.Steps);
         }
-        catch (Exception wrong) when (wrong is InvalidDataException or InvariantBrokenException)
+        catch (Exception exception) when (exception is InvalidDataException or InvariantBrokenException)
         {
-            throw new StartException(ExitCode.BadState, $"{name}: {wrong.Message}");
+            throw new StartException(ExitCode.BadState, $"{path}: {exception.Message}");
         }
         catch (Exception failure) when (failure is KeyNotFoundException or ArgumentException or InvalidOperationException)
         {
             // The decision logic relies on consistent steps, which a damaged file does not have.
-            throw new StartException(ExitCode.BadState, $"{name}: the file is damaged, or it reproduces a defect of this version: {failure}");
+            throw new StartException(ExitCode.BadState, $"{path}: the file is damaged, or it reproduces a defect of this version: {failure}");
         }
     }
 
-    private static DecisionFile Read(string name)
+    private static DecisionFile Read(string path)
     {
         try
         {
-            return DecisionFile.Read(File.ReadAllBytes(name));
+            return DecisionFile.Read(File.ReadAllBytes(path));
         }
-        catch (InvalidDataException wrong)
+        catch (InvalidDataException exception)
         {
-            throw new StartException(ExitCode.BadState, $"{name}: {wrong.Message}");
+            throw new StartException(ExitCode.BadState, $"{path}: {exception.Message}");
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{name} cannot be read: {unreadable.Message}");
+            throw new StartException(ExitCode.InputOutput, $"{path} cannot be read: {unreadable.Message}");
         }
     }
 
-    private static string Text(Instant at) => DecisionFile.TimeOf(at).ToString("yyyy-MM-dd HH:mm:ss.fff 'UTC'", CultureInfo.InvariantCulture);
+    private static string FormatTime(Instant at) => DecisionFile.ToWallClock(at).ToString("yyyy-MM-dd HH:mm:ss.fff 'UTC'", CultureInfo.InvariantCulture);
 }

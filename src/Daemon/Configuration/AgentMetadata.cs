@@ -5,9 +5,9 @@ namespace Membership.Daemon.Configuration;
 /// <summary>A parameter of a fence agent.</summary>
 /// <param name="Name">The name under which the agent reads the parameter.</param>
 /// <param name="IsRequired">True if the agent cannot run without the parameter.</param>
-/// <param name="FormerName">The deprecated name of the same parameter; empty if there is none.</param>
+/// <param name="DeprecatedName">The deprecated name of the same parameter; empty if there is none.</param>
 /// <param name="Default">The value that the agent uses when the parameter is not set; empty if there is none.</param>
-internal sealed record AgentParameter(string Name, bool IsRequired, string FormerName, string Default = "");
+internal sealed record AgentParameter(string Name, bool IsRequired, string DeprecatedName, string Default = "");
 
 /// <summary>The metadata that a fence agent reports about itself.</summary>
 /// <param name="Parameters">All parameters, including deprecated aliases.</param>
@@ -17,7 +17,7 @@ internal sealed record AgentMetadata(IReadOnlyList<AgentParameter> Parameters, I
     /// <summary>The maximum length of the metadata XML. The longest among Debian's agents is 13 KiB.</summary>
     public const int LengthMax = 256 * 1024;
 
-    private static readonly XmlReaderSettings Plain = new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = LengthMax };
+    private static readonly XmlReaderSettings SafeXmlSettings = new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = LengthMax };
 
     /// <summary>Finds a parameter by name, treating dashes and underscores as equal. Returns null if the agent has no such parameter.</summary>
     public AgentParameter? Find(string name) => Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
@@ -29,7 +29,7 @@ internal sealed record AgentMetadata(IReadOnlyList<AgentParameter> Parameters, I
         List<string> actions = [];
         try
         {
-            using var reader = XmlReader.Create(new StringReader(text), Plain);
+            using var reader = XmlReader.Create(new StringReader(text), SafeXmlSettings);
             reader.MoveToContent();
             if (reader.Name != "resource-agent") return null;
             while (reader.Read())

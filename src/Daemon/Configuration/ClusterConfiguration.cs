@@ -9,7 +9,7 @@ using Membership.Totem;
 namespace Membership.Daemon.Configuration;
 
 /// <summary>The parsed and validated configuration. An instance is always valid.</summary>
-/// <remarks>The values that <see cref="ConfigurationDigest.Canonical"/> writes apply to the whole cluster. The other values are local to this node.</remarks>
+/// <remarks>The values that <see cref="ConfigurationDigest.ToCanonicalText"/> writes apply to the whole cluster. The other values are local to this node.</remarks>
 internal sealed record ClusterConfiguration
 {
     /// <summary>The absolute path of the configuration file.</summary>
@@ -58,10 +58,10 @@ internal sealed record ClusterConfiguration
     public required NodeTable Table { get; init; }
 
     /// <summary>The digest of all settings that must be equal on all nodes.</summary>
-    public ulong Digest => ConfigurationDigest.Of(this);
+    public ulong Digest => ConfigurationDigest.Compute(this);
 
     /// <summary>The digest of the settings that two nodes must share to communicate at all.</summary>
-    public ulong RingDigest => ConfigurationDigest.OfRing(this);
+    public ulong RingDigest => ConfigurationDigest.ComputeRingDigest(this);
 
     /// <summary>The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect nodes.</summary>
     public ulong ResourcesDigest => SpecText.Digest(Resources);
@@ -77,9 +77,9 @@ internal sealed record ClusterConfiguration
 
     /// <summary>Returns a copy with the given nodes added as non-voting ring members. Nodes that are already configured are skipped.</summary>
     /// <exception cref="ArgumentException">The total number of nodes exceeds <see cref="NodeTable.Max"/>.</exception>
-    public ClusterConfiguration With(IEnumerable<NodeConfiguration> more)
+    public ClusterConfiguration WithNonVotingNodes(IEnumerable<NodeConfiguration> additional)
     {
-        var listeners = more.Where(node => !Table.TryPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsListener = true });
+        var listeners = additional.Where(node => !Table.TryGetPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsNonVotingMember = true });
         NodeConfiguration[] nodes = [.. Nodes.Concat(listeners).OrderBy(static node => node.Id)];
         return this with { Nodes = nodes, Table = new NodeTable(nodes.Select(static node => node.Id)) };
     }
@@ -110,7 +110,7 @@ internal sealed record ClusterConfiguration
         Token = Timing.Token,
         Consensus = Timing.Consensus,
         LinkDown = Timing.LinkDown,
-        Join = Timing.Join,
+        Join = Timing.JoinInterval,
         MessageBytesMax = Ring.MessageBytesMax,
         QueueBytesMax = Ring.QueueBytesMax,
         WindowBytes = Ring.WindowBytes,
@@ -123,18 +123,18 @@ internal sealed record ClusterConfiguration
     public QuorumOptions QuorumOptions(NodeId self) => Quorum.Options(self, Nodes) with { Lease = Timing.DetectionWorstCase, LinkDown = Timing.LinkDown };
 
     /// <summary>The voter set and shared settings from this file, in the form that the quorum core compares with other nodes.</summary>
-    public Electorate Electorate => new(QuorumOptions(default), ConfigurationDigest.Canonical(this));
+    public VoterSet VoterSet => new(QuorumOptions(default), ConfigurationDigest.ToCanonicalText(this));
 
     /// <summary>True if resources or fence devices are configured. The keeper (the privileged resource executor) operates both.</summary>
     public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.Fence.Count > 0);
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
-    public PowerPlan PowerPlan(NodeId self) => new(
-        [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.OffWithin, node.StaysOff) { Devices = EffectiveFence.Text(node) })],
+    public PowerPlan CreateFencingPlan(NodeId self) => new(
+        [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.MaxFencingTime, node.StaysOff) { Devices = EffectiveFence.Format(node) })],
         Fencing.Delay, Fencing.ForLocks);
 
     /// <summary>Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the configuration that the nodes agree on.</summary>
-    public ClusterConfiguration WithPowerOf(ClusterConfiguration file) => this with
+    public ClusterConfiguration WithFencingFrom(ClusterConfiguration file) => this with
     {
         Fencing = file.Fencing,
         Nodes = [.. Nodes.Select(node => file.Find(node.Id) is { } same && same.Name == node.Name ? node with { Fence = same.Fence, Watchdog = same.Watchdog } : node with { Fence = [], Watchdog = null })],
@@ -152,13 +152,13 @@ internal sealed record ClusterConfiguration
 internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<IPEndPoint> Links, ulong Votes)
 {
     /// <summary>True if the node takes part in the ring but is not in the cluster configuration. Quorum ignores such a node.</summary>
-    public bool IsListener { get; init; }
+    public bool IsNonVotingMember { get; init; }
 
     /// <summary>The node's fencing levels, in order of preference. A level succeeds only if all of its devices are off at the same time.</summary>
     public IReadOnlyList<IReadOnlyList<FenceDevice>> Fence { get; init; } = [];
 
     /// <summary>The maximum duration of a fencing operation on this node. The devices of one level run in parallel, and the levels run in sequence.</summary>
-    public TimeSpan OffWithin => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
+    public TimeSpan MaxFencingTime => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
     /// <summary>True if the node stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
     public bool StaysOff => Fence.Any(static level => level.Any(static device => device.StaysOff));
@@ -196,15 +196,15 @@ internal sealed record TimingConfiguration(string Profile, TimeSpan Token, TimeS
     public static readonly TimingConfiguration Wan = new("wan", TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(6), TimeSpan.FromSeconds(3));
 
     /// <summary>The predefined profile that has the same timeouts, or this instance if there is none.</summary>
-    public TimingConfiguration Named => new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
+    public TimingConfiguration MatchingProfile => new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
 
-    private static readonly TimeSpan JoinMax = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxJoinInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The interval between Join messages while a ring is forming: 50 ms, or less if the token timeout is below 250 ms.</summary>
-    public TimeSpan Join => Token / 5 < JoinMax ? Token / 5 : JoinMax;
+    public TimeSpan JoinInterval => Token / 5 < MaxJoinInterval ? Token / 5 : MaxJoinInterval;
 
     /// <summary>The interval between heartbeats to ring neighbours.</summary>
-    public TimeSpan Heartbeat => LinkDown / 4;
+    public TimeSpan HeartbeatInterval => LinkDown / 4;
 
     /// <summary>The interval at which a held or lost token is sent again.</summary>
     public TimeSpan TokenRetransmit => LinkDown / 3;
@@ -253,7 +253,7 @@ internal sealed record QuorumConfiguration(
     public QuorumOptions Options(NodeId self, IReadOnlyList<NodeConfiguration> nodes) => new()
     {
         Self = self,
-        Voters = [.. nodes.Where(n => !n.IsListener).Select(n => new Voter(n.Id, n.Votes)).OrderBy(voter => voter.Node)],
+        Voters = [.. nodes.Where(n => !n.IsNonVotingMember).Select(n => new Voter(n.Id, n.Votes)).OrderBy(voter => voter.Node)],
         Mode = Mode,
         WaitForAll = WaitForAll || StartWait > TimeSpan.Zero,
         StartWait = StartWait,
@@ -291,7 +291,7 @@ internal sealed record WitnessConfiguration(
     IReadOnlyList<NodeId> TieBreakerNodes)
 {
     /// <summary>False if the cluster has this witness but the local file lists no certificates for it, so this node cannot connect to it. <see cref="Tls"/> then holds the files from <c>api.tls</c>.</summary>
-    public bool HasClient { get; init; } = true;
+    public bool HasClientCertificate { get; init; } = true;
 
     /// <summary>The witness address as host:port, for use in messages.</summary>
     public string Address => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";

@@ -10,41 +10,41 @@ internal static class ConfigurationDifferences
     private const string Links = ".links";
 
     /// <summary>Formats a difference as one line.</summary>
-    public static string Text(Proto.ConfigurationDifference difference) => $"{difference.What}: {difference.Running} -> {difference.File}";
+    public static string Format(Proto.ConfigurationDifference difference) => $"{difference.What}: {difference.Running} -> {difference.File}";
 
     /// <summary>Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses that it started with.</summary>
-    public static IEnumerable<Proto.ConfigurationDifference> Between(ClusterConfiguration before, ClusterConfiguration after)
+    public static IEnumerable<Proto.ConfigurationDifference> Compare(ClusterConfiguration before, ClusterConfiguration after)
     {
-        var (now, then) = (Values(before), Values(after));
-        foreach (var what in now.Keys.Union(then.Keys))
+        var (oldValues, newValues) = (Values(before), Values(after));
+        foreach (var key in oldValues.Keys.Union(newValues.Keys))
         {
-            var (old, other) = (now.GetValueOrDefault(what, "none"), then.GetValueOrDefault(what, "none"));
+            var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
             // The profile name "custom" does not appear in any file, so skip it. The individual timeouts show the change.
-            if (old == other || (what == "timing.profile" && (old == TimingConfiguration.Custom || other == TimingConfiguration.Custom))) continue;
-            var difference = new Proto.ConfigurationDifference { What = what, Running = old, File = other };
-            if (what.StartsWith("nodes.", StringComparison.Ordinal) && what.EndsWith(Links, StringComparison.Ordinal) && old != "none" && other != "none")
-                (difference.NeedsRestart, difference.RestartOf) = (true, what["nodes.".Length..^Links.Length]);
+            if (old == other || (key == "timing.profile" && (old == TimingConfiguration.Custom || other == TimingConfiguration.Custom))) continue;
+            var difference = new Proto.ConfigurationDifference { What = key, Running = old, File = other };
+            if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(Links, StringComparison.Ordinal) && old != "none" && other != "none")
+                (difference.NeedsRestart, difference.RestartOf) = (true, key["nodes.".Length..^Links.Length]);
             yield return difference;
         }
     }
 
     /// <summary>Lists the differences between two <c>resources</c> sections. Node names are taken from <paramref name="configuration"/>.</summary>
-    public static IEnumerable<Proto.ConfigurationDifference> Between(ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
+    public static IEnumerable<Proto.ConfigurationDifference> Compare(ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
     {
         if (SpecText.Digest(before) == SpecText.Digest(after)) yield break;
-        var (now, then) = (Values(before), Values(after));
-        var isOrder = true;
-        foreach (var what in now.Keys.Union(then.Keys))
+        var (oldValues, newValues) = (Values(before), Values(after));
+        var onlyOrderDiffers = true;
+        foreach (var key in oldValues.Keys.Union(newValues.Keys))
         {
-            var (old, other) = (now.GetValueOrDefault(what, "none"), then.GetValueOrDefault(what, "none"));
+            var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
             if (old == other) continue;
-            isOrder = false;
-            yield return new Proto.ConfigurationDifference { What = $"resources.{what}", Running = old, File = other };
+            onlyOrderDiffers = false;
+            yield return new Proto.ConfigurationDifference { What = $"resources.{key}", Running = old, File = other };
         }
 
-        if (isOrder) yield return new Proto.ConfigurationDifference { What = "resources", Running = "active order", File = "same resources in a different order" };
+        if (onlyOrderDiffers) yield return new Proto.ConfigurationDifference { What = "resources", Running = "active order", File = "same resources in a different order" };
 
-        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => EffectiveResource.Text(configuration, resource), StringComparer.Ordinal);
+        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => EffectiveResource.Format(configuration, resource), StringComparer.Ordinal);
     }
 
     // Derived values are omitted, because they would only repeat the differences that they are derived from.
@@ -55,13 +55,13 @@ internal static class ConfigurationDifferences
         {
             if (name is not ("config_digest" or "config_file" or "quorum.votes_needed" or "resources" or "resources_digest") && !name.StartsWith("derived.", StringComparison.Ordinal)) values[name] = text;
         }
-        foreach (var each in configuration.Nodes.Where(static each => !each.IsListener))
+        foreach (var each in configuration.Nodes.Where(static each => !each.IsNonVotingMember))
         {
             values[$"nodes.{each.Name}.id"] = each.Id.ToString();
             values[$"nodes.{each.Name}.links"] = string.Join(' ', each.Links);
             values[$"nodes.{each.Name}.votes"] = each.Votes.ToString(CultureInfo.InvariantCulture);
-            values[$"nodes.{each.Name}.fence"] = EffectiveFence.Text(each);
-            values[$"nodes.{each.Name}.watchdog"] = EffectiveFence.WatchdogText(each);
+            values[$"nodes.{each.Name}.fence"] = EffectiveFence.Format(each);
+            values[$"nodes.{each.Name}.watchdog"] = EffectiveFence.FormatWatchdog(each);
         }
         return values;
     }

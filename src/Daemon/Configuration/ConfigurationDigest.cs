@@ -10,15 +10,15 @@ namespace Membership.Daemon.Configuration;
 /// Node-local settings are excluded: key and certificate paths, witness heuristics, the api and telemetry sections, and fencing, for which each node uses its own file. Resources have a separate digest.</remarks>
 internal static class ConfigurationDigest
 {
-    /// <summary>Returns the first eight bytes of the SHA-256 hash of <see cref="Canonical"/>.</summary>
-    public static ulong Of(ClusterConfiguration configuration) => Digest(Canonical(configuration));
+    /// <summary>Returns the first eight bytes of the SHA-256 hash of <see cref="ToCanonicalText"/>.</summary>
+    public static ulong Compute(ClusterConfiguration configuration) => Hash(ToCanonicalText(configuration));
 
     /// <summary>Returns the digest of only those settings that two nodes must share to communicate. Voting and timing settings are excluded.</summary>
-    public static ulong OfRing(ClusterConfiguration configuration) => Digest(string.Concat(
-        Canonical(configuration).Split('\n').Where(static line => line.Split(' ')[0] is "membership" or "cluster" or "links" or "ring").Select(static line => line + '\n')));
+    public static ulong ComputeRingDigest(ClusterConfiguration configuration) => Hash(string.Concat(
+        ToCanonicalText(configuration).Split('\n').Where(static line => line.Split(' ')[0] is "membership" or "cluster" or "links" or "ring").Select(static line => line + '\n')));
 
-    /// <summary>Formats the cluster-wide settings as canonical text, with lines in a fixed order. <see cref="SharedText"/> parses this text.</summary>
-    public static string Canonical(ClusterConfiguration c)
+    /// <summary>Formats the cluster-wide settings as canonical text, with lines in a fixed order. <see cref="CanonicalConfigurationParser"/> parses this text.</summary>
+    public static string ToCanonicalText(ClusterConfiguration c)
     {
         var text = new StringBuilder("membership 1\n");
         text.Append(CultureInfo.InvariantCulture, $"cluster {c.Cluster}\n");
@@ -30,10 +30,10 @@ internal static class ConfigurationDigest
         if (q.StartWait > TimeSpan.Zero) text.Append(CultureInfo.InvariantCulture, $"start_wait {q.StartWait.Ticks}\n");   // written only if set, because older versions cannot parse this line
         if (q.Witness is { } w)
             text.Append(CultureInfo.InvariantCulture, $"witness {w.Host} {w.Port} {w.Algorithm} {w.Votes} {w.Timeout.Ticks} {w.TieBreaker} {string.Join(',', w.TieBreakerNodes)}\n");
-        foreach (var node in c.Nodes.Where(static node => !node.IsListener))
+        foreach (var node in c.Nodes.Where(static node => !node.IsNonVotingMember))
             text.Append(CultureInfo.InvariantCulture, $"node {node.Id} {node.Name} {node.Votes} {string.Join(' ', node.Links)}\n");
         return text.ToString();
     }
 
-    private static ulong Digest(string text) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+    private static ulong Hash(string text) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }

@@ -4,7 +4,7 @@ namespace Membership.Daemon.Configuration;
 internal sealed partial class ConfigurationReader
 {
     /// <summary>The actions that a fence agent must support, each with the consequence if it does not.</summary>
-    private static readonly (string Action, string Otherwise)[] NeededActions =
+    private static readonly (string Action, string Otherwise)[] RequiredActions =
         [("off", "cannot power off a node"), ("status", "cannot report whether a node is off, so fencing cannot be verified")];
 
     /// <summary>Parameters that locate a program which the agent always runs, and its Debian package.</summary>
@@ -17,21 +17,21 @@ internal sealed partial class ConfigurationReader
     private void CheckAgent(MapBinder map, FenceDevice device)
     {
         var agent = device.Agent;
-        if (_agents?.GetValueOrDefault(agent) is not { } answer) return;
-        var shown = Printable.Value(agent);
-        if (answer.Metadata is not { } metadata)
+        if (_agents?.GetValueOrDefault(agent) is not { } queryResult) return;
+        var shown = Printable.Quote(agent);
+        if (queryResult.Metadata is not { } metadata)
         {
             if (!_reportedPrograms.Add(agent)) return;
             // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file invalid.
-            map.Warn("agent", !answer.IsThere
-                ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.PackageOf(agent)}")}"
-                : $"is {shown}, whose parameters could not be checked because it {answer.Problem}. Test it with: {Printable.Text(agent)} -o metadata");
+            map.AddWarning("agent", !queryResult.IsInstalled
+                ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
+                : $"is {shown}, whose parameters could not be checked because it {queryResult.Problem}. Test it with: {Printable.Escape(agent)} -o metadata");
             return;
         }
 
-        foreach (var (action, otherwise) in NeededActions)
+        foreach (var (action, consequence) in RequiredActions)
         {
-            if (!metadata.Actions.Contains(action)) map.Add("agent", $"is {shown}, which {otherwise}. Use another agent.");
+            if (!metadata.Actions.Contains(action)) map.AddError("agent", $"is {shown}, which {consequence}. Use another agent.");
         }
         CheckParameterNames(map, device, metadata);
         CheckRequiredParameters(map, device, metadata);
@@ -40,25 +40,25 @@ internal sealed partial class ConfigurationReader
 
     private static void CheckParameterNames(MapBinder map, FenceDevice device, AgentMetadata metadata)
     {
-        var shown = Printable.Value(device.Agent);
-        string[] known = [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(RefusedParameters.Keys), .. DeviceWords];
-        foreach (var name in device.Parameters.Keys.Where(name => metadata.Find(name) is null && FenceAgents.FalseOffCase(name) is null))
+        var shown = Printable.Quote(device.Agent);
+        string[] known = [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(ForbiddenParameters.Keys), .. DeviceKeys];
+        foreach (var name in device.Parameters.Keys.Where(name => metadata.Find(name) is null && FenceAgents.DescribeFalseOffRisk(name) is null))
         {
-            map.Add(name, name == SecretFilesKey
+            map.AddError(name, name == SecretFilesKey
                 ? "must be a map. Example: secret_files: { community: snmp.secret }."
                 : $"is not a parameter of {shown}. {Remedy(name)}");
         }
         foreach (var name in device.SecretFiles.Keys.Where(name => metadata.Find(name) is null))
-            map.Add(SecretFilesKey, $"lists {Printable.Value(name)}, which is not a parameter of {shown}. {Remedy(name)}");
+            map.AddError(SecretFilesKey, $"lists {Printable.Quote(name)}, which is not a parameter of {shown}. {Remedy(name)}");
         if (device.SecretFile is not null && metadata.Find(device.SecretFileParameter) is null)
         {
-            map.Add("secret_file", $"supplies a password, but {shown} has no password parameter. "
+            map.AddError("secret_file", $"supplies a password, but {shown} has no password parameter. "
                 + "Delete the line, or specify the parameter that the secret is for: secret_files: { PARAMETER: FILE }.");
         }
 
-        string Remedy(string name) => NearestKey.Of(name, known) is { } nearest
+        string Remedy(string name) => NearestKey.Find(name, known) is { } nearest
             ? $"Did you mean {nearest}?"
-            : $"List its parameters with: {Printable.Text(device.Agent)} -o metadata";
+            : $"List its parameters with: {Printable.Escape(device.Agent)} -o metadata";
     }
 
     private static void CheckRequiredParameters(MapBinder map, FenceDevice device, AgentMetadata metadata)
@@ -68,8 +68,8 @@ internal sealed partial class ConfigurationReader
         {
             // With port_as_ip, the agent takes the address from the plug parameter.
             if (device.Provides(name) || device.Provides(former) || (name == "ip" && device.Provides("port_as_ip"))) continue;
-            var key = name == FenceAgents.MainSecret(device.Agent) ? "secret_file" : name;
-            map.Require(key, $"{Printable.Value(device.Agent)} requires this parameter.");
+            var key = name == FenceAgents.GetMainSecretParameter(device.Agent) ? "secret_file" : name;
+            map.Require(key, $"{Printable.Quote(device.Agent)} requires this parameter.");
         }
     }
 
@@ -77,9 +77,9 @@ internal sealed partial class ConfigurationReader
     {
         foreach (var (parameter, package) in HelperPrograms)
         {
-            var program = metadata.Find(parameter) is { } declared ? device.ValueOf(parameter) ?? declared.Default : "";
+            var program = metadata.Find(parameter) is { } declared ? device.GetParameter(parameter) ?? declared.Default : "";
             if (!program.StartsWith('/') || File.Exists(program) || !_reportedPrograms.Add(program)) continue;
-            map.Warn("agent", $"is {Printable.Value(device.Agent)}, which needs {Printable.Value(program)}. "
+            map.AddWarning("agent", $"is {Printable.Quote(device.Agent)}, which needs {Printable.Quote(program)}. "
                 + $"That program is not installed on this host. On each node, run: apt install {package}");
         }
     }

@@ -7,7 +7,7 @@ namespace Membership.Daemon.Configuration;
 /// <content>Parses the <c>api</c> section: the daemon's listeners and the roles of its callers.</content>
 internal sealed partial class ConfigurationReader
 {
-    private const string GrantForm = "user:NAME, group:NAME, cert:NAME or others";
+    private const string GrantSyntax = "user:NAME, group:NAME, cert:NAME or others";
 
     /// <summary>The default paths for <c>api.tls</c>, relative to the configuration file. The paths are the same on all nodes, but the contents differ.</summary>
     private const string DefaultAuthorities = "tls/ca.pem";
@@ -16,18 +16,18 @@ internal sealed partial class ConfigurationReader
 
     private static string? ReadSocket(MapBinder map)
     {
-        var socket = map.Text("socket", "an absolute path", "Example: /run/membership/api.sock.");
-        if (socket is not null && !Path.IsPathRooted(socket)) map.Add("socket", $"is {Printable.Value(socket)}, but must be an absolute path. Example: /run/membership/api.sock.");
+        var socket = map.ReadString("socket", "an absolute path", "Example: /run/membership/api.sock.");
+        if (socket is not null && !Path.IsPathRooted(socket)) map.AddError("socket", $"is {Printable.Quote(socket)}, but must be an absolute path. Example: /run/membership/api.sock.");
         else if (socket is not null && Encoding.UTF8.GetByteCount(socket) > SocketPathBytesMax)
-            map.Add("socket", $"is {Encoding.UTF8.GetByteCount(socket)} bytes long, above the system limit of {SocketPathBytesMax}. Choose a shorter path.");
+            map.AddError("socket", $"is {Encoding.UTF8.GetByteCount(socket)} bytes long, above the system limit of {SocketPathBytesMax}. Choose a shorter path.");
         return socket;
     }
 
     private static string? ReadTcp(MapBinder map)
     {
-        var tcp = map.Text("tcp", "a network and port", "Example: 10.0.0.0/24:7801.");
-        if (tcp is not null && !TcpPlace.IsValid(tcp)) map.Add("tcp", $"is {Printable.Value(tcp)}, but must be an address or network with a port. Example: 10.0.0.0/24:7801.");
-        if (tcp is null && map.Find("tls") is not null) map.Warn("tls", "has no effect without api.tcp: local clients use the Unix socket.");
+        var tcp = map.ReadString("tcp", "a network and port", "Example: 10.0.0.0/24:7801.");
+        if (tcp is not null && !TcpListenAddress.IsValid(tcp)) map.AddError("tcp", $"is {Printable.Quote(tcp)}, but must be an address or network with a port. Example: 10.0.0.0/24:7801.");
+        if (tcp is null && map.Find("tls") is not null) map.AddWarning("tls", "has no effect without api.tcp: local clients use the Unix socket.");
         return tcp;
     }
 
@@ -35,18 +35,18 @@ internal sealed partial class ConfigurationReader
     {
         const string Remedy = "Use a plain host name such as cluster.example.com, without a scheme, port, path or wildcard.";
         List<string> hosts = [];
-        foreach (var (host, at, path) in map.TextOrTexts("page_hosts", "a host name", Remedy))
+        foreach (var (host, at, path) in map.ReadStringOrStrings("page_hosts", "a host name", Remedy))
         {
             // Browsers send international names in their ASCII form (xn--).
             if (Ascii.IsValid(host) && Uri.CheckHostName(host) != UriHostNameType.Unknown) hosts.Add(host);
-            else _mistakes.Add(at, path, $"is {Printable.Value(host)}, but must be a host name. {Remedy}");
+            else _errors.Add(at, path, $"is {Printable.Quote(host)}, but must be a host name. {Remedy}");
         }
         return hosts;
     }
 
     private TlsFiles ReadTls(MapBinder? api)
     {
-        var map = api?.Map("tls", "Example: tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.", "ca", "certificate", "key");
+        var map = api?.ReadMap("tls", "Example: tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.", "ca", "certificate", "key");
         return new TlsFiles
         {
             Authorities = File("ca", DefaultAuthorities),
@@ -55,32 +55,32 @@ internal sealed partial class ConfigurationReader
         };
 
         string File(string key, string fallback) =>
-            map?.File(key, _directory, $"Example: {fallback}.", "the name of a PEM file") ?? Path.GetFullPath(fallback, _directory);
+            map?.ReadFilePath(key, _directory, $"Example: {fallback}.", "the name of a PEM file") ?? Path.GetFullPath(fallback, _directory);
     }
 
     private List<RoleGrant> ReadRoles(MapBinder api, bool hasTcp)
     {
         List<RoleGrant> grants = [];
-        string[] words = [.. RoleText.Grantable.Select(RoleText.Of)];
-        if (api.Map("roles", "Example: roles: { read: [others], operate: [\"group:ops\"] }.", words) is not { } map) return grants;
+        string[] roleNames = [.. RoleText.Grantable.Select(RoleText.Format)];
+        if (api.ReadMap("roles", "Example: roles: { read: [others], operate: [\"group:ops\"] }.", roleNames) is not { } map) return grants;
         foreach (var role in RoleText.Grantable)
         {
-            var word = RoleText.Of(role);
-            foreach (var (text, at, path) in map.Texts(word, $"Use a list of {GrantForm}.", GrantForm, "Example: user:alice.")) AddGrant(grants, role, text, at, path);
+            var roleName = RoleText.Format(role);
+            foreach (var (text, at, path) in map.ReadStrings(roleName, $"Use a list of {GrantSyntax}.", GrantSyntax, "Example: user:alice.")) AddGrant(grants, role, text, at, path);
         }
-        if (grants.Find(grant => grant.Kind == Grantee.Others && grant.Role > Role.App) is { } wide)
-            map.Warn(RoleText.Of(wide.Role), $"includes others, so every local user may change the cluster. List specific users or groups instead.");
-        if (!hasTcp && grants.Find(grant => grant.Kind == Grantee.Certificate) is { } idle)
-            map.Warn(RoleText.Of(idle.Role), $"lists {Printable.Text(idle.Text)}, which has no effect without api.tcp, because the Unix socket does not use certificates.");
+        if (grants.Find(grant => grant.Kind == Grantee.Others && grant.Role > Role.App) is { } broadGrant)
+            map.AddWarning(RoleText.Format(broadGrant.Role), $"includes others, so every local user may change the cluster. List specific users or groups instead.");
+        if (!hasTcp && grants.Find(grant => grant.Kind == Grantee.Certificate) is { } unusedGrant)
+            map.AddWarning(RoleText.Format(unusedGrant.Role), $"lists {Printable.Escape(unusedGrant.Text)}, which has no effect without api.tcp, because the Unix socket does not use certificates.");
         return grants;
     }
 
     private void AddGrant(List<RoleGrant> grants, Role role, string text, YamlNode at, string path)
     {
         if (RoleGrant.Parse(role, text, path) is not { } grant)
-            _mistakes.Add(at, path, $"is {Printable.Value(text)}, but must be {GrantForm}. Example: user:alice.");
+            _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {GrantSyntax}. Example: user:alice.");
         else if (grants.Find(each => each.Text == grant.Text) is { } before)
-            _mistakes.Add(at, path, $"is {Printable.Value(text)}, which {before.Path} already lists. Each role includes the lower roles, so keep only the highest.");
+            _errors.Add(at, path, $"is {Printable.Quote(text)}, which {before.Path} already lists. Each role includes the lower roles, so keep only the highest.");
         else grants.Add(grant);
     }
 }

@@ -11,18 +11,18 @@ internal sealed partial class ConfigurationReader
 
     private const string FenceRemedy = "Example: fence: { agent: fence_ipmilan, ip: 10.0.9.11, username: ha, secret_file: ipmi.secret }.";
 
-    private const string NoParameterName = "is not a valid parameter name. Use only letters, digits, underscores and dashes.";
+    private const string InvalidParameterNameText = "is not a valid parameter name. Use only letters, digits, underscores and dashes.";
 
     /// <summary>This key is reserved only if its value is a map. For compatibility, a scalar value is passed to the agent as a parameter.</summary>
     private const string SecretFilesKey = "secret_files";
 
-    private static readonly TimeSpan OffWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultOffWithin = TimeSpan.FromSeconds(10);
 
     /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
-    private static readonly string[] DeviceWords = ["agent", "secret_file", "off_within", "after", "cuts"];
+    private static readonly string[] DeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
 
     /// <summary>The agent parameters that are not allowed because they would change the agent's action or result, or expose a password. Each maps to its error message.</summary>
-    private static readonly Dictionary<string, string> RefusedParameters = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> ForbiddenParameters = new(StringComparer.Ordinal)
     {
         ["action"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
         ["option"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
@@ -39,46 +39,46 @@ internal sealed partial class ConfigurationReader
     {
         if (node.Find("fence") is YamlMap only) return ReadDevice(node, only, node.PathOf("fence")) is { } device ? [[device]] : [];
         List<IReadOnlyList<FenceDevice>> levels = [];
-        var items = node.List("fence", FenceRemedy);
-        CheckCount(node.At("fence"), node.PathOf("fence"), items.Count);
+        var items = node.ReadList("fence", FenceRemedy);
+        CheckCount(node.LocationOf("fence"), node.PathOf("fence"), items.Count);
         for (var i = 0; i < items.Count; i++)
         {
             var path = $"{node.PathOf("fence")}[{i}]";
-            if (items[i] is not YamlList together)
+            if (items[i] is not YamlList levelDevices)
             {
                 if (ReadDevice(node, items[i], path) is { } device) levels.Add([device]);
                 continue;
             }
 
-            CheckCount(together, path, together.Items.Count);
-            FenceDevice[] level = [.. together.Items.Select((item, at) => ReadDevice(node, item, $"{path}[{at}]")).OfType<FenceDevice>()];
+            CheckCount(levelDevices, path, levelDevices.Items.Count);
+            FenceDevice[] level = [.. levelDevices.Items.Select((item, at) => ReadDevice(node, item, $"{path}[{at}]")).OfType<FenceDevice>()];
             if (level.Length > 0) levels.Add(level);
         }
-        WarnOfSupplies(node, levels);
+        WarnOfRedundantSupplies(node, levels);
         return levels;
 
         void CheckCount(YamlNode at, string path, int count)
         {
-            if (node.Find("fence") is YamlList && count is 0 or > FenceDevicesMax) _mistakes.Add(at, path, $"has {count} entries, but must have 1 to {FenceDevicesMax}. {FenceRemedy}");
+            if (node.Find("fence") is YamlList && count is 0 or > FenceDevicesMax) _errors.Add(at, path, $"has {count} entries, but must have 1 to {FenceDevicesMax}. {FenceRemedy}");
         }
     }
 
     /// <summary>Warns if redundant power supplies appear to be configured as separate levels. The node would count as fenced while it keeps running on the other supply.</summary>
-    private static void WarnOfSupplies(MapBinder node, List<IReadOnlyList<FenceDevice>> levels)
+    private static void WarnOfRedundantSupplies(MapBinder node, List<IReadOnlyList<FenceDevice>> levels)
     {
-        if (levels.SelectMany(static level => level.Select(static device => device.Agent).Distinct()).GroupBy(static agent => agent).FirstOrDefault(static same => same.Count() > 1) is { } twice)
-            node.Warn("fence", $"uses {Printable.Text(twice.Key)} in {twice.Count()} levels, and the node counts as fenced when any one level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... }}, {{ ... }}]].");
+        if (levels.SelectMany(static level => level.Select(static device => device.Agent).Distinct()).GroupBy(static agent => agent).FirstOrDefault(static same => same.Count() > 1) is { } repeatedAgent)
+            node.AddWarning("fence", $"uses {Printable.Escape(repeatedAgent.Key)} in {repeatedAgent.Count()} levels, and the node counts as fenced when any one level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... }}, {{ ... }}]].");
     }
 
     private FenceDevice? ReadDevice(MapBinder node, YamlNode item, string path)
     {
-        string[] words = item is YamlMap written ? [.. written.Entries.Select(static entry => entry.Key.Text)] : [];
-        if (node.Map(item, path, FenceRemedy, [.. DeviceWords, .. words]) is not { } map) return null;
+        string[] keys = item is YamlMap yaml ? [.. yaml.Entries.Select(static entry => entry.Key.Text)] : [];
+        if (node.ReadMap(item, path, FenceRemedy, [.. DeviceKeys, .. keys]) is not { } map) return null;
         var agent = ReadAgent(map);
         var parameters = ReadParameters(map, (YamlMap)item);   // the check above ensures that item is a map
-        var secret = map.File("secret_file", _directory, "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
-        var offWithin = map.Duration("off_within", TimeSpan.FromSeconds(1), PowerOffTime.OffWithinMax, OffWithin);
-        var device = new FenceDevice(agent, parameters, secret, offWithin, map.Choice("after", false, ("on", false), ("off", true)))
+        var secret = map.ReadFilePath("secret_file", _directory, "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
+        var offWithin = map.ReadDuration("off_within", TimeSpan.FromSeconds(1), PowerOffTime.OffWithinMax, DefaultOffWithin);
+        var device = new FenceDevice(agent, parameters, secret, offWithin, map.ReadChoice("after", false, ("on", false), ("off", true)))
         {
             HasOffWithin = map.Find("off_within") is not null,
             Source = (path, item.Line, item.Column),
@@ -88,21 +88,21 @@ internal sealed partial class ConfigurationReader
         return device;
     }
 
-    private SortedDictionary<string, string> ReadSecretFiles(MapBinder map, YamlMap written, FenceDevice device)
+    private SortedDictionary<string, string> ReadSecretFiles(MapBinder map, YamlMap yaml, FenceDevice device)
     {
         const string Remedy = "Put the secret in its own file with mode 0600 and refer to it: secret_files: { community: snmp.secret }.";
-        string[] names = [.. written.Entries.Select(static entry => entry.Key.Text)];
-        var entries = new MapBinder(written, map.PathOf(SecretFilesKey), _mistakes, names);
+        string[] names = [.. yaml.Entries.Select(static entry => entry.Key.Text)];
+        var entries = new MapBinder(yaml, map.PathOf(SecretFilesKey), _errors, names);
         SortedDictionary<string, string> files = new(StringComparer.Ordinal);
         foreach (var name in names.Distinct())
         {
-            var isRefused = FenceAgents.FalseOffCase(name) is not null
-                || (RefusedParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
+            var isForbidden = FenceAgents.DescribeFalseOffRisk(name) is not null
+                || (ForbiddenParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
             var isRepeated = device.Provides(name) || files.Keys.Any(other => FenceAgents.IsSameParameter(other, name));
-            if (!IsParameterName(name)) entries.Add(name, NoParameterName);
-            else if (isRefused) entries.Add(name, "is not a secret, and cannot be set for a fence device. Delete it.");
-            else if (isRepeated) entries.Add(name, "is already set for this device. Delete one of the two.");
-            else if (entries.File(name, _directory, Remedy) is { } file) files[name] = file;
+            if (!IsParameterName(name)) entries.AddError(name, InvalidParameterNameText);
+            else if (isForbidden) entries.AddError(name, "is not a secret, and cannot be set for a fence device. Delete it.");
+            else if (isRepeated) entries.AddError(name, "is already set for this device. Delete one of the two.");
+            else if (entries.ReadFilePath(name, _directory, Remedy) is { } file) files[name] = file;
         }
         return files;
     }
@@ -115,34 +115,34 @@ internal sealed partial class ConfigurationReader
         const string Form = "the name or the absolute path of a fence agent";
         const string Remedy = "Example: agent: fence_ipmilan.";
         map.Require("agent", Remedy);
-        var isSaid = map.Choice("cuts", false, ("power", true));
-        if (map.Text("agent", Form, Remedy) is not { } agent) return "";
+        var declaresPowerCut = map.ReadChoice("cuts", false, ("power", true));
+        if (map.ReadString("agent", Form, Remedy) is not { } agent) return "";
         var isName = agent.Length > 0 && agent.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.') && agent[0] != '.';
-        if (!isName && !(IsPassable(agent) && IsProgram(agent)))
+        if (!isName && !(IsValidProcessArgument(agent) && IsAbsoluteFilePath(agent)))
         {
-            map.Add("agent", $"is {Printable.Value(agent)}, but must be {Form}. {Remedy}");
+            map.AddError("agent", $"is {Printable.Quote(agent)}, but must be {Form}. {Remedy}");
             return "";
         }
 
-        var shown = Printable.Value(agent);
-        if (FenceAgents.DoesInstead(agent) is { } instead)
-            map.Add("agent", $"is {shown}, which cannot guarantee that a node is powered off: {instead}. Use a power fencing agent such as fence_ipmilan or fence_apc.");
-        else if (!isSaid && !FenceAgents.CutsPower(agent))
-            map.Add("agent", $"is {shown}, an unknown fence agent. {(NearestKey.Of(agent, FenceAgents.Names) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
+        var shown = Printable.Quote(agent);
+        if (FenceAgents.DescribeLimitation(agent) is { } limitation)
+            map.AddError("agent", $"is {shown}, which cannot guarantee that a node is powered off: {limitation}. Use a power fencing agent such as fence_ipmilan or fence_apc.");
+        else if (!declaresPowerCut && !FenceAgents.CutsPower(agent))
+            map.AddError("agent", $"is {shown}, an unknown fence agent. {(NearestKey.Find(agent, FenceAgents.PowerAgentNames) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
         return agent;
     }
 
-    private SortedDictionary<string, string> ReadParameters(MapBinder map, YamlMap written)
+    private SortedDictionary<string, string> ReadParameters(MapBinder map, YamlMap yaml)
     {
         SortedDictionary<string, string> parameters = new(StringComparer.Ordinal);
-        foreach (var (key, value) in written.Entries.Where(static entry => !DeviceWords.Contains(entry.Key.Text)))
+        foreach (var (key, value) in yaml.Entries.Where(static entry => !DeviceKeys.Contains(entry.Key.Text)))
         {
             var path = map.PathOf(key.Text);
             if (key.Text == SecretFilesKey && value is YamlMap) continue;
-            if (RefusedParameters.TryGetValue(key.Text, out var why)) _mistakes.Add(key, path, why);
-            else if (!IsParameterName(key.Text)) _mistakes.Add(key, path, NoParameterName);
-            else if (map.Scalar(value, path, "a string", "Use a single value.") is not { } text) continue;
-            else if (!IsPassable(text) || text.AsSpan().ContainsAny('\n', '\r')) _mistakes.Add(value, path, "contains a character that cannot be passed to a fence agent. Remove the character.");
+            if (ForbiddenParameters.TryGetValue(key.Text, out var why)) _errors.Add(key, path, why);
+            else if (!IsParameterName(key.Text)) _errors.Add(key, path, InvalidParameterNameText);
+            else if (map.ReadScalar(value, path, "a string", "Use a single value.") is not { } text) continue;
+            else if (!IsValidProcessArgument(text) || text.AsSpan().ContainsAny('\n', '\r')) _errors.Add(value, path, "contains a character that cannot be passed to a fence agent. Remove the character.");
             else parameters.TryAdd(key.Text, text);   // a duplicate key has already been reported
         }
         return parameters;
@@ -152,54 +152,54 @@ internal sealed partial class ConfigurationReader
     {
         const string Form = "the absolute path of a watchdog device";
         const string Remedy = "Example: watchdog: { device: /dev/watchdog }.";
-        if (node.Map("watchdog", Remedy, "device", "trusted") is not { } map) return null;
+        if (node.ReadMap("watchdog", Remedy, "device", "trusted") is not { } map) return null;
         map.Require("device", Remedy);
-        var device = map.Text("device", Form, Remedy) ?? "";
-        if (device.Length > 0 && !(IsPassable(device) && IsProgram(device))) map.Add("device", $"is {Printable.Value(device)}, but must be {Form}. {Remedy}");
-        return new WatchdogConfiguration(device, map.Flag("trusted", false));
+        var device = map.ReadString("device", Form, Remedy) ?? "";
+        if (device.Length > 0 && !(IsValidProcessArgument(device) && IsAbsoluteFilePath(device))) map.AddError("device", $"is {Printable.Quote(device)}, but must be {Form}. {Remedy}");
+        return new WatchdogConfiguration(device, map.ReadBool("trusted", false));
     }
 
     private static FencingConfiguration ReadFencing(MapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
     {
-        var map = file.Map("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
-        var isPair = nodes.Count == 2;
-        var off = isPair ? nodes.Max(static node => node.OffWithin) : TimeSpan.Zero;
+        var map = file.ReadMap("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
+        var isTwoNodeCluster = nodes.Count == 2;
+        var maxFencingTime = isTwoNodeCluster ? nodes.Max(static node => node.MaxFencingTime) : TimeSpan.Zero;
         // Prevents a fence race. The waiting node must be powered off before its delay ends, even if its peer detects the partition later. Otherwise both nodes could end up off.
-        var view = timing.DetectionWorstCase - timing.LinkDown;
-        var least = off > TimeSpan.Zero ? view + off : TimeSpan.Zero;
-        var fallback = TimeSpan.FromSeconds(Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(least.TotalSeconds)));
+        var detectionSkew = timing.DetectionWorstCase - timing.LinkDown;
+        var minimumDelay = maxFencingTime > TimeSpan.Zero ? detectionSkew + maxFencingTime : TimeSpan.Zero;
+        var fallback = TimeSpan.FromSeconds(Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(minimumDelay.TotalSeconds)));
         if (map is null) return new FencingConfiguration(fallback, false);
-        var delay = map.Duration("delay", TimeSpan.Zero, TimeSpan.FromHours(1), fallback);
-        if (delay < least)
-            map.Add("delay", $"is {Units.Text(delay)}, below the minimum of {Units.Text(least)}, so both nodes could fence each other. One node may detect a partition {Units.Text(view)} later than the other, and fencing may take {Units.Text(off)} (off_within). Raise the value, or delete the line (default {Units.Text(fallback)}).");
-        return new FencingConfiguration(delay, map.Flag("for_locks", false));
+        var delay = map.ReadDuration("delay", TimeSpan.Zero, TimeSpan.FromHours(1), fallback);
+        if (delay < minimumDelay)
+            map.AddError("delay", $"is {Units.Format(delay)}, below the minimum of {Units.Format(minimumDelay)}, so both nodes could fence each other. One node may detect a partition {Units.Format(detectionSkew)} later than the other, and fencing may take {Units.Format(maxFencingTime)} (off_within). Raise the value, or delete the line (default {Units.Format(fallback)}).");
+        return new FencingConfiguration(delay, map.ReadBool("for_locks", false));
     }
 
-    private static void WarnOfPair(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private static void WarnOfTwoNodeFencing(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         if (nodes is not [var one, var other]) return;
         if (one.Fence.Count == 0 != (other.Fence.Count == 0))
         {
             var (with, without) = one.Fence.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
-            file.Warn("nodes", $"has a fence device for {Printable.Text(with)} but none for {Printable.Text(without)}. Only {Printable.Text(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
+            file.AddWarning("nodes", $"has a fence device for {Printable.Escape(with)} but none for {Printable.Escape(without)}. Only {Printable.Escape(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
         }
-        if (!ProvesByWatchdog(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
-            file.Warn("nodes", "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
+        if (!IsSelfFencingEffective(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
+            file.AddWarning("nodes", "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
     }
 
     /// <summary>Returns true if watchdog self-fencing works with this quorum setup. A watchdog resets an isolated node only if isolation makes the node lose its lease.</summary>
-    private static bool ProvesByWatchdog(List<NodeConfiguration> nodes, QuorumConfiguration quorum) => nodes.Count > 2 || quorum.Mode != QuorumMode.TwoNode || quorum.Witness is not null;
+    private static bool IsSelfFencingEffective(List<NodeConfiguration> nodes, QuorumConfiguration quorum) => nodes.Count > 2 || quorum.Mode != QuorumMode.TwoNode || quorum.Witness is not null;
 
     /// <summary>Warns if an exclusive resource can run on a node without fencing. If that node fails, the resource stays blocked until an operator confirms that the node is down.</summary>
-    private static void WarnOfWaiting(MapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private static void WarnOfUnfencedNodes(MapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         if (!resource.Exclusive) return;
-        NodeId[] unproved =
+        NodeId[] unfenced =
         [
-            .. nodes.Where(node => (resource.Only.Count == 0 || resource.Only.Contains(node.Id)) && node.Fence.Count == 0 && !(node.Watchdog is not null && ProvesByWatchdog(nodes, quorum))).Select(static node => node.Id),
+            .. nodes.Where(node => (resource.Only.Count == 0 || resource.Only.Contains(node.Id)) && node.Fence.Count == 0 && !(node.Watchdog is not null && IsSelfFencingEffective(nodes, quorum))).Select(static node => node.Id),
         ];
-        if (unproved.Length == 0 || resource.Only.Count == 1) return;
-        var names = Printable.Text(NamesOf(unproved, nodes), 200);
-        map.Warn("exclusive", $"is true, but {names} {(unproved.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: for {(unproved.Length == 1 ? "that node" : "those nodes")}.");
+        if (unfenced.Length == 0 || resource.Only.Count == 1) return;
+        var names = Printable.Escape(FormatNodeNames(unfenced, nodes), 200);
+        map.AddWarning("exclusive", $"is true, but {names} {(unfenced.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: for {(unfenced.Length == 1 ? "that node" : "those nodes")}.");
     }
 }

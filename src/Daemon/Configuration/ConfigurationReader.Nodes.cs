@@ -17,48 +17,48 @@ internal sealed partial class ConfigurationReader
     private List<NodeConfiguration> ReadNodes(MapBinder file, string? self)
     {
         const string Remedy = "Use a list with one entry per node, such as - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }.";
-        if (file.Require("nodes", Remedy) is not { } place) return [];
-        var before = _mistakes.Mistakes.Count;
-        var items = file.List("nodes", Remedy);
-        if (_mistakes.Mistakes.Count > before) return [];
-        if (items.Count == 0) _mistakes.Add(place, "nodes", $"is an empty list, but must have 1 to {NodeTable.Max} nodes. {Remedy}");
-        if (items.Count > NodeTable.Max) _mistakes.Add(place, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.Max}. Remove some nodes.");
+        if (file.Require("nodes", Remedy) is not { } location) return [];
+        var errorsBefore = _errors.Errors.Count;
+        var items = file.ReadList("nodes", Remedy);
+        if (_errors.Errors.Count > errorsBefore) return [];
+        if (items.Count == 0) _errors.Add(location, "nodes", $"is an empty list, but must have 1 to {NodeTable.Max} nodes. {Remedy}");
+        if (items.Count > NodeTable.Max) _errors.Add(location, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.Max}. Remove some nodes.");
 
         List<NodeConfiguration> nodes = [];
         for (var i = 0; i < items.Count; i++)
         {
-            if (file.Map(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map) nodes.Add(ReadNode(map));
+            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map) nodes.Add(ReadNode(map));
         }
-        CheckTogether(file, nodes, self);
+        CheckNodesConsistent(file, nodes, self);
         return SharedDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
     }
 
     private NodeConfiguration ReadNode(MapBinder map)
     {
         var name = ReadName(map, "name", "Give the node a name, usually its host name.");
-        if (name.Length > 0 && !_names.TryAdd(name, map.At("name").Line))
-            map.Add("name", $"is {Printable.Value(name)}, which the node on line {_names[name]} already uses. Give each node a unique name.");
+        if (name.Length > 0 && !_names.TryAdd(name, map.LocationOf("name").Line))
+            map.AddError("name", $"is {Printable.Quote(name)}, which the node on line {_names[name]} already uses. Give each node a unique name.");
         map.Require("id", "Number the nodes from 1, and never change a node's id.");
-        var id = (ushort)map.Number("id", 1, ushort.MaxValue, 0);
-        if (id != 0 && !_ids.TryAdd(id, map.At("id").Line))
-            map.Add("id", $"is {id}, which the node on line {_ids[id]} already uses. Give each node a unique id.");
-        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.Number("votes", 0, (long)VotesMax, 1)) { Fence = ReadFence(map), Watchdog = ReadWatchdog(map) };
+        var id = (ushort)map.ReadNumber("id", 1, ushort.MaxValue, 0);
+        if (id != 0 && !_ids.TryAdd(id, map.LocationOf("id").Line))
+            map.AddError("id", $"is {id}, which the node on line {_ids[id]} already uses. Give each node a unique id.");
+        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { Fence = ReadFence(map), Watchdog = ReadWatchdog(map) };
     }
 
     private List<IPEndPoint> ReadLinks(MapBinder map)
     {
         const string Remedy = "List one address per link, such as links: [\"10.0.0.1:5405\"].";
-        if (map.Require("links", Remedy) is not { } place) return [];
-        var before = _mistakes.Mistakes.Count;
-        var items = map.List("links", Remedy);
-        if (_mistakes.Mistakes.Count == before && items.Count is 0 or > LinkId.Max)
-            _mistakes.Add(place, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.Max}. {Remedy}");
+        if (map.Require("links", Remedy) is not { } location) return [];
+        var errorsBefore = _errors.Errors.Count;
+        var items = map.ReadList("links", Remedy);
+        if (_errors.Errors.Count == errorsBefore && items.Count is 0 or > LinkId.Max)
+            _errors.Add(location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.Max}. {Remedy}");
         List<IPEndPoint> links = [];
         for (var i = 0; i < items.Count; i++)
         {
             var address = ReadLink(map, items[i], $"{map.PathOf("links")}[{i}]");
             if (address is not null && !_addresses.TryAdd(address, items[i].Line))
-                _mistakes.Add(items[i], $"{map.PathOf("links")}[{i}]", $"is {address}, which is already used on line {_addresses[address]}. Each link of each node needs a unique address and port.");
+                _errors.Add(items[i], $"{map.PathOf("links")}[{i}]", $"is {address}, which is already used on line {_addresses[address]}. Each link of each node needs a unique address and port.");
             links.Add(address ?? new IPEndPoint(IPAddress.None, 0));
         }
         return links;
@@ -68,49 +68,49 @@ internal sealed partial class ConfigurationReader
     {
         const string Form = "an address and port";
         const string Remedy = "Use a quoted IP address such as \"10.0.0.1:5405\" or \"[fd00::1]:5405\"; host names are not resolved.";
-        if (map.Scalar(item, path, Form, Remedy) is not { } text) return null;
-        if (!Units.TryEndPoint(text, out var address)) _mistakes.Add(item, path, $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
-        else if (address.Port == 0) _mistakes.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
-        else if (NodeAddress.WhyUnusable(address.Address) is { } why) _mistakes.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
+        if (map.ReadScalar(item, path, Form, Remedy) is not { } text) return null;
+        if (!Units.TryParseEndPoint(text, out var address)) _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+        else if (address.Port == 0) _errors.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
+        else if (NodeAddress.CheckNodeAddress(address.Address) is { } why) _errors.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
         else return address;
         return null;
     }
 
-    private void CheckTogether(MapBinder file, List<NodeConfiguration> nodes, string? self)
+    private void CheckNodesConsistent(MapBinder file, List<NodeConfiguration> nodes, string? self)
     {
         if (nodes.Count == 0) return;
-        var items = file.List("nodes", "");
+        var items = file.ReadList("nodes", "");
         for (var i = 1; i < nodes.Count && nodes.Count == items.Count; i++)
         {
-            var place = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry ? entry.Value : items[i];
-            CheckLinksAgainstFirst(nodes[0], nodes[i], place, i);
+            var location = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry ? entry.Value : items[i];
+            CheckLinksAgainstFirst(nodes[0], nodes[i], location, i);
         }
-        if (nodes.All(n => n.Votes == 0)) file.Add("nodes", "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
+        if (nodes.All(n => n.Votes == 0)) file.AddError("nodes", "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
         if (self is not null && nodes.All(n => n.Name != self))
         {
             var names = nodes.Select(n => n.Name).ToList();
-            var nearest = NearestKey.Of(self, names);
-            file.Add("nodes", $"does not include this node, {Printable.Value(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
+            var nearest = NearestKey.Find(self, names);
+            file.AddError("nodes", $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
         }
     }
 
-    private void CheckLinksAgainstFirst(NodeConfiguration first, NodeConfiguration node, YamlNode place, int index)
+    private void CheckLinksAgainstFirst(NodeConfiguration first, NodeConfiguration node, YamlNode location, int index)
     {
         if (node.Links.Count == 0 || first.Links.Count == 0) return;
         if (node.Links.Count != first.Links.Count)
         {
-            _mistakes.Add(place, $"nodes[{index}].links", $"has a link count of {node.Links.Count}, but {Printable.Value(first.Name)} has {first.Links.Count}. Give every node the same number of links.");
+            _errors.Add(location, $"nodes[{index}].links", $"has a link count of {node.Links.Count}, but {Printable.Quote(first.Name)} has {first.Links.Count}. Give every node the same number of links.");
             return;
         }
         for (var link = 0; link < node.Links.Count; link++)
         {
-            var (mine, firsts) = (node.Links[link], first.Links[link]);
-            if (mine.Port == 0 || firsts.Port == 0) continue;
-            var at = place is YamlList list ? list.Items[link] : place;
-            if (IPAddress.IsLoopback(mine.Address) != IPAddress.IsLoopback(firsts.Address))
-                _mistakes.Warn(at, $"nodes[{index}].links[{link}]", $"is {mine}, but {Printable.Value(first.Name)} uses {firsts} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
-            if (mine.AddressFamily == firsts.AddressFamily) continue;
-            _mistakes.Add(at, $"nodes[{index}].links[{link}]", $"is {mine}, but {Printable.Value(first.Name)} uses {FamilyName(firsts)} on this link. Use the same IP version for all addresses of a link.");
+            var (address, firstNodeAddress) = (node.Links[link], first.Links[link]);
+            if (address.Port == 0 || firstNodeAddress.Port == 0) continue;
+            var at = location is YamlList list ? list.Items[link] : location;
+            if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
+                _errors.Warn(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
+            if (address.AddressFamily == firstNodeAddress.AddressFamily) continue;
+            _errors.Add(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {FamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
         }
     }
 

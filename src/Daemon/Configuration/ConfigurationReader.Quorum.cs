@@ -11,86 +11,86 @@ internal sealed partial class ConfigurationReader
 {
     private const int CommandLinesMax = 16;
 
-    private static readonly TimeSpan WitnessTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan HeuristicsTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefaultWitnessTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultHeuristicsTimeout = TimeSpan.FromSeconds(5);
 
     private QuorumConfiguration ReadQuorum(MapBinder file, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Use a value such as quorum: { mode: majority }, or delete the line.";
-        var map = file.Map("quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale", "expected_votes", "expected_votes_tracking", "witness");
+        var map = file.ReadMap("quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale", "expected_votes", "expected_votes_tracking", "witness");
         if (map is null)
         {
-            if (nodes.Count > 0 && file.Find("quorum") is null) WarnOfDefault(file, nodes);
+            if (nodes.Count > 0 && file.Find("quorum") is null) WarnOfDefaultQuorum(file, nodes);
             return QuorumConfiguration.Default;
         }
 
-        var before = _mistakes.Mistakes.Count;
-        var mode = map.Choice("mode", QuorumMode.Majority, ("majority", QuorumMode.Majority), ("two-node", QuorumMode.TwoNode), ("last-man-standing", QuorumMode.LastManStanding));
+        var errorsBefore = _errors.Errors.Count;
+        var mode = map.ReadChoice("mode", QuorumMode.Majority, ("majority", QuorumMode.Majority), ("two-node", QuorumMode.TwoNode), ("last-man-standing", QuorumMode.LastManStanding));
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
-        var startWait = map.Duration("start_wait", TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero);
-        var waitsForAll = map.Flag("wait_for_all", mode == QuorumMode.TwoNode && startWait == TimeSpan.Zero);
-        if (waitsForAll && startWait > TimeSpan.Zero) map.Add("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
+        var startWait = map.ReadDuration("start_wait", TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero);
+        var waitsForAll = map.ReadBool("wait_for_all", mode == QuorumMode.TwoNode && startWait == TimeSpan.Zero);
+        if (waitsForAll && startWait > TimeSpan.Zero) map.AddError("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
         var quorum = new QuorumConfiguration(
             mode,
             waitsForAll,
             startWait,
-            map.Duration("last_man_standing_window", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), QuorumConfiguration.Default.LastManStandingWindow),
+            map.ReadDuration("last_man_standing_window", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), QuorumConfiguration.Default.LastManStandingWindow),
             tieBreaker,
             tieBreakerNodes,
-            map.Flag("allow_downscale", false),
-            map.Find("expected_votes") is null ? null : (ulong?)map.Number("expected_votes", 1, (long)(VotesMax * NodeTable.Max), 1),
-            map.Flag("expected_votes_tracking", false),
+            map.ReadBool("allow_downscale", false),
+            map.Find("expected_votes") is null ? null : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.Max), 1),
+            map.ReadBool("expected_votes_tracking", false),
             ReadWitness(map, nodes));
-        if (_mistakes.Mistakes.Count > before || nodes.All(node => node.Votes == 0)) return QuorumConfiguration.Default;
+        if (_errors.Errors.Count > errorsBefore || nodes.All(node => node.Votes == 0)) return QuorumConfiguration.Default;
         CheckQuorum(map, quorum.Options(nodes[0].Id, nodes));
         return quorum;
     }
 
-    private void WarnOfDefault(MapBinder file, List<NodeConfiguration> nodes)
+    private void WarnOfDefaultQuorum(MapBinder file, List<NodeConfiguration> nodes)
     {
         foreach (var (key, warning) in QuorumValidator.Warnings(QuorumConfiguration.Default.Options(nodes[0].Id, nodes)))
-            _mistakes.Warn(file.At("nodes"), key, warning);
+            _errors.Warn(file.LocationOf("nodes"), key, warning);
     }
 
     /// <summary>Reports inconsistent quorum settings, each at the source location of the key concerned.</summary>
     private void CheckQuorum(MapBinder map, QuorumOptions options)
     {
-        foreach (var (key, mistake) in QuorumValidator.Check(options)) _mistakes.Add(PlaceOf(map, key), key, mistake);
-        foreach (var (key, warning) in QuorumValidator.Warnings(options)) _mistakes.Warn(PlaceOf(map, key), key, warning);
+        foreach (var (key, error) in QuorumValidator.Check(options)) _errors.Add(FindSourceLocation(map, key), key, error);
+        foreach (var (key, warning) in QuorumValidator.Warnings(options)) _errors.Warn(FindSourceLocation(map, key), key, warning);
     }
 
-    private static YamlNode PlaceOf(MapBinder map, string key)
+    private static YamlNode FindSourceLocation(MapBinder map, string key)
     {
         var words = key.Split('.');
-        var place = map.At(words.Length > 1 ? words[1] : "");
-        if (words.Length < 3 || place is not YamlMap below) return place;
-        return below.Entries.FirstOrDefault(entry => entry.Key.Text == words[2])?.Value ?? below;
+        var location = map.LocationOf(words.Length > 1 ? words[1] : "");
+        if (words.Length < 3 || location is not YamlMap child) return location;
+        return child.Entries.FirstOrDefault(entry => entry.Key.Text == words[2])?.Value ?? child;
     }
 
     private (TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes) ReadTieBreaker(MapBinder map, List<NodeConfiguration> nodes)
     {
         if (map.Find("tie_breaker") is not YamlList list)
-            return (map.Choice("tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest), ("highest", TieBreakerKind.Highest)), []);
+            return (map.ReadChoice("tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest), ("highest", TieBreakerKind.Highest)), []);
         List<NodeId> chosen = [];
-        foreach (var (name, at, path) in map.Texts("tie_breaker", "", "the name of a node", "Use a name from the nodes section."))
+        foreach (var (name, at, path) in map.ReadStrings("tie_breaker", "", "the name of a node", "Use a name from the nodes section."))
         {
-            if (nodes.Find(n => n.Name == name) is not { } node) _mistakes.Add(at, path, $"is {Printable.Value(name)}, which is not a configured node. Use a name from the nodes section.");
-            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, $"is {name}, which is already in the list. Delete the duplicate.");
+            if (nodes.Find(n => n.Name == name) is not { } node) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a configured node. Use a name from the nodes section.");
+            else if (chosen.Contains(node.Id)) _errors.Add(at, path, $"is {name}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
-        if (list.Items.Count == 0) map.Add("tie_breaker", "is an empty list. Use node names such as [n1, n3], or lowest.");
+        if (list.Items.Count == 0) map.AddError("tie_breaker", "is an empty list. Use node names such as [n1, n3], or lowest.");
         return (TieBreakerKind.List, chosen);
     }
 
     private WitnessConfiguration? ReadWitness(MapBinder quorum, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
-        var map = quorum.Map("witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics", "heuristics_timeout", "tie_breaker");
+        var map = quorum.ReadMap("witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics", "heuristics_timeout", "tie_breaker");
         if (map is null) return null;
         map.Require("address", "Set it to the address that the witness listens on, such as \"192.0.2.7:5403\".");
         map.Require("algorithm", "Use ffsplit for an even number of nodes, or lms to let a single surviving node keep quorum.");
         var (host, port) = ReadWitnessAddress(map);
-        var algorithm = map.Choice("algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
+        var algorithm = map.ReadChoice("algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
         var sum = nodes.Aggregate(0UL, (all, node) => all + node.Votes);
         var votes = algorithm == WitnessAlgorithm.LastManStanding && sum > 1 ? sum - 1 : 1;
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
@@ -98,15 +98,15 @@ internal sealed partial class ConfigurationReader
             host,
             port,
             algorithm,
-            (ulong)map.Number("votes", 1, (long)(VotesMax * NodeTable.Max), (long)votes),
+            (ulong)map.ReadNumber("votes", 1, (long)(VotesMax * NodeTable.Max), (long)votes),
             new TlsFiles
             {
                 Authorities = ReadWitnessFile(map, "ca_file", "the CA certificates that sign the witness and node certificates"),
                 Certificate = ReadWitnessFile(map, "certificate_file", "this node's certificate"),
                 Key = ReadWitnessFile(map, "key_file", "the private key of this node's certificate"),
             },
-            map.Duration("timeout", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(5), WitnessTimeout),
-            new HeuristicsOptions(ReadCommandLines(map, "heuristics"), map.Duration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), HeuristicsTimeout)),
+            map.ReadDuration("timeout", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(5), DefaultWitnessTimeout),
+            new HeuristicsOptions(ReadCommandLines(map, "heuristics"), map.ReadDuration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), DefaultHeuristicsTimeout)),
             tieBreaker,
             tieBreakerNodes);
     }
@@ -115,15 +115,15 @@ internal sealed partial class ConfigurationReader
     {
         const string Form = "a host name or IP address with a port";
         const string Remedy = "Examples: \"witness.example:5403\", \"192.0.2.7:5403\" or \"[2001:db8::7]:5403\".";
-        if (map.Text("address", Form, Remedy) is not { } text) return ("", 0);
+        if (map.ReadString("address", Form, Remedy) is not { } text) return ("", 0);
         var colon = text.LastIndexOf(':');
         var host = colon > 0 ? text[..colon] : "";
-        var isLiteral = Units.TryEndPoint(text, out var endPoint);
+        var isLiteral = Units.TryParseEndPoint(text, out var endPoint);
         // Text that the system would parse as an IP address despite its non-standard form (010.0.0.1) is not accepted as a host name.
         var isName = !IPAddress.TryParse(host, out _) && host.Length is > 0 and <= 253 && char.IsAsciiLetterOrDigit(host[0]) && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
         if ((isLiteral || isName) && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port != 0)
             return (isLiteral ? endPoint.Address.ToString() : host, port);
-        map.Add("address", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
+        map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
         return ("", 0);
     }
 
@@ -131,7 +131,7 @@ internal sealed partial class ConfigurationReader
     {
         var remedy = $"Set it to the PEM file that contains {what}; the path is relative to the configuration file.";
         map.Require(key, remedy);
-        return map.File(key, _directory, remedy) ?? "";
+        return map.ReadFilePath(key, _directory, remedy) ?? "";
     }
 
     /// <summary>Parses a list of health check commands (witness heuristics or resource probes). Each command is one string that is split at spaces.</summary>
@@ -140,13 +140,13 @@ internal sealed partial class ConfigurationReader
         const string Form = "a command with its arguments";
         var remedy = $"Use the program's absolute path; no shell is involved. Example: {key}: [\"/usr/bin/ping -c 1 192.0.2.1\"].";
         List<IReadOnlyList<string>> commands = [];
-        foreach (var (text, at, path) in map.Texts(key, remedy, Form, remedy))
+        foreach (var (text, at, path) in map.ReadStrings(key, remedy, Form, remedy))
         {
             var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (words.Length == 0 || !Path.IsPathRooted(words[0])) _mistakes.Add(at, path, $"is {Printable.Value(text)}, but must be {Form}. {remedy}");
+            if (words.Length == 0 || !Path.IsPathRooted(words[0])) _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {Form}. {remedy}");
             else commands.Add(words);
         }
-        if (map.Find(key) is YamlList { Items.Count: > CommandLinesMax and var count }) map.Add(key, $"has {count} commands, above the maximum of {CommandLinesMax}. Combine several checks into one script.");
+        if (map.Find(key) is YamlList { Items.Count: > CommandLinesMax and var count }) map.AddError(key, $"has {count} commands, above the maximum of {CommandLinesMax}. Combine several checks into one script.");
         return commands;
     }
 }

@@ -17,15 +17,15 @@ internal sealed partial class ConfigurationReader
     /// <summary>The maximum length of a unit name that systemd accepts.</summary>
     private const int UnitNameMax = 255;
 
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan DefaultCheckInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>The suffixes of systemd units that can be started and stopped. As in systemctl, a name without a suffix means a service.</summary>
-    private static readonly string[] UnitEndings = [".service", ".socket", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"];
+    private static readonly string[] UnitSuffixes = [".service", ".socket", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"];
 
-    private static readonly JsonSerializerOptions OneLine = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions CompactJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private static readonly (string Type, string[] Words)[] Types =
+    private static readonly (string Type, string[] Words)[] KeysByResourceType =
     [
         ("systemd", ["unit", "check", "check_timeout", "start_timeout"]),
         ("script", ["script", "arguments", "status", "monitor", "environment", "check", "check_timeout", "start_timeout"]),
@@ -41,13 +41,13 @@ internal sealed partial class ConfigurationReader
     private (string Type, string Settings) ReadTypeAndSettings(MapBinder map, List<NodeConfiguration> nodes)
     {
         map.Require("type", "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
-        var type = map.Choice("type", "", [.. Types.Select(each => (each.Type, each.Type))]);
+        var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
-        var own = Types.First(each => each.Type == type).Words;
-        foreach (var word in Types.SelectMany(each => each.Words).Distinct().Where(word => !own.Contains(word) && map.Find(word) is not null))
+        var typeKeys = KeysByResourceType.First(each => each.Type == type).Words;
+        foreach (var key in KeysByResourceType.SelectMany(each => each.Words).Distinct().Where(key => !typeKeys.Contains(key) && map.Find(key) is not null))
         {
-            var others = MapBinder.Words(Types.Where(each => each.Words.Contains(word)).Select(each => each.Type));
-            map.Add(word, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
+            var others = MapBinder.JoinWithOr(KeysByResourceType.Where(each => each.Words.Contains(key)).Select(each => each.Type));
+            map.AddError(key, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
         }
         var settings = type switch
         {
@@ -58,7 +58,7 @@ internal sealed partial class ConfigurationReader
             ResourceTypeNames.Consumer => [],
             _ => ReadProcess(map),
         };
-        return (type, settings.ToJsonString(OneLine));
+        return (type, settings.ToJsonString(CompactJson));
     }
 
     private static JsonObject ReadSystemd(MapBinder map)
@@ -66,13 +66,13 @@ internal sealed partial class ConfigurationReader
         const string Remedy = "Example: unit: nginx.service.";
         var settings = new JsonObject();
         map.Require("unit", Remedy);
-        if (map.Text("unit", "a systemd unit name", Remedy) is { } unit)
+        if (map.ReadString("unit", "a systemd unit name", Remedy) is { } unit)
         {
             var isUnit = unit.Length is >= 1 and <= UnitNameMax && char.IsAsciiLetterOrDigit(unit[0]) && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
-            if (!isUnit) map.Add("unit", $"is {Printable.Value(unit)}, but must be a systemd unit name. {Remedy}");
-            settings["unit"] = UnitEndings.Any(ending => unit.EndsWith(ending, StringComparison.Ordinal)) ? unit : $"{unit}.service";
+            if (!isUnit) map.AddError("unit", $"is {Printable.Quote(unit)}, but must be a systemd unit name. {Remedy}");
+            settings["unit"] = UnitSuffixes.Any(suffix => unit.EndsWith(suffix, StringComparison.Ordinal)) ? unit : $"{unit}.service";
         }
-        ReadServiceTimes(map, settings);
+        ReadServiceTimeouts(map, settings);
         return settings;
     }
 
@@ -81,41 +81,41 @@ internal sealed partial class ConfigurationReader
         const string Remedy = "Use the name of a script in /etc/init.d or /etc/membership/resource.d, such as script: httpd, or an absolute path.";
         var settings = new JsonObject();
         map.Require("script", Remedy);
-        if (map.Text("script", "the name or the absolute path of a script", Remedy) is { } script)
+        if (map.ReadString("script", "the name or the absolute path of a script", Remedy) is { } script)
         {
-            var isScript = IsPassable(script) && script.Length > 0 && (script.Contains('/', StringComparison.Ordinal) ? IsProgram(script) : script is not ("." or ".."));
-            if (!isScript) map.Add("script", $"is {Printable.Value(script)}, but must be the name or the absolute path of a script. {Remedy}");
+            var isScript = IsValidProcessArgument(script) && script.Length > 0 && (script.Contains('/', StringComparison.Ordinal) ? IsAbsoluteFilePath(script) : script is not ("." or ".."));
+            if (!isScript) map.AddError("script", $"is {Printable.Quote(script)}, but must be the name or the absolute path of a script. {Remedy}");
             settings["script"] = script;
         }
         if (ReadArguments(map) is { Count: > 0 } arguments) settings["arguments"] = arguments;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
-        if (map.Choice("status", false, ("exit-code", false), ("text", true))) settings["status_is_text"] = true;
-        if (!map.Flag("monitor", true))
+        if (map.ReadChoice("status", false, ("exit-code", false), ("text", true))) settings["status_is_text"] = true;
+        if (!map.ReadBool("monitor", true))
         {
             settings["monitor"] = false;
             if (map.Find("exclusive") is not (null or YamlScalar { Text: "false" })) settings["confirms_stop"] = true;
-            if (map.Find("check") is not null) map.Add("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
+            if (map.Find("check") is not null) map.AddError("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
         }
-        ReadServiceTimes(map, settings);
+        ReadServiceTimeouts(map, settings);
         return settings;
     }
 
     private JsonArray ReadArguments(MapBinder map)
     {
         var words = new JsonArray();
-        foreach (var (text, at, path) in map.TextOrTexts("arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
+        foreach (var (text, at, path) in map.ReadStringOrStrings("arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
         {
-            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which contains a character that cannot be passed to a program. Remove the character.");
+            if (!IsValidProcessArgument(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
         return words;
     }
 
     /// <summary>Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).</summary>
-    private static void ReadServiceTimes(MapBinder map, JsonObject settings)
+    private static void ReadServiceTimeouts(MapBinder map, JsonObject settings)
     {
-        var interval = map.Duration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), CheckInterval);
-        var timeout = map.Duration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
+        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
+        var timeout = map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
         settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
         ReadStartTimeout(map, settings);
@@ -124,7 +124,7 @@ internal sealed partial class ConfigurationReader
     private static void ReadStartTimeout(MapBinder map, JsonObject settings)
     {
         if (map.Find("start_timeout") is null) return;
-        settings["start_timeout_ms"] = (long)map.Duration("start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), StartTimeout).TotalMilliseconds;
+        settings["start_timeout_ms"] = (long)map.ReadDuration("start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), DefaultStartTimeout).TotalMilliseconds;
     }
 
     private JsonObject ReadHook(MapBinder map)
@@ -145,14 +145,14 @@ internal sealed partial class ConfigurationReader
         if (ReadDirectory(map) is { } directory) settings["directory"] = directory;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
         var check = ReadCommand(map, "check_command", "[/usr/bin/curl, -f, \"http://127.0.0.1/\"]");
-        var interval = map.Duration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), CheckInterval);
-        var timeout = map.Duration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
+        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
+        var timeout = map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
         if (check is not null) settings["check"] = check;
         if (check is not null || map.Find("check") is not null) settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         if (check is not null) settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
-        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null) map.Add("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
+        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null) map.AddError("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
         if (check is not null) ReadStartTimeout(map, settings);
-        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null) map.Add("start_timeout", "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
+        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null) map.AddError("start_timeout", "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
         return settings;
     }
 
@@ -162,13 +162,13 @@ internal sealed partial class ConfigurationReader
         if (map.Find(key) is null) return null;
         var remedy = $"Use a list with one entry per argument, such as {key}: {example}. No shell is involved.";
         var words = new JsonArray();
-        foreach (var (text, at, path) in map.Texts(key, remedy, "a command argument", "Use \"\" for an empty argument."))
+        foreach (var (text, at, path) in map.ReadStrings(key, remedy, "a command argument", "Use \"\" for an empty argument."))
         {
-            if (!IsPassable(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which contains a character that cannot be passed to a program. Remove the character.");
-            else if (words.Count == 0 && !IsProgram(text)) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
+            if (!IsValidProcessArgument(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
+            else if (words.Count == 0 && !IsAbsoluteFilePath(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
+        if (map.Find(key) is YamlList { Items.Count: 0 }) map.AddError(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
         return words.Count == 0 ? null : words;
     }
 
@@ -176,22 +176,22 @@ internal sealed partial class ConfigurationReader
     {
         const string Form = "an absolute path";
         const string Remedy = "Example: /var/lib/report.";
-        if (map.Text("directory", Form, Remedy) is not { } directory) return null;
-        if (!Path.IsPathRooted(directory) || !IsPassable(directory)) map.Add("directory", $"is {Printable.Value(directory)}, but must be {Form}. {Remedy}");
+        if (map.ReadString("directory", Form, Remedy) is not { } directory) return null;
+        if (!Path.IsPathRooted(directory) || !IsValidProcessArgument(directory)) map.AddError("directory", $"is {Printable.Quote(directory)}, but must be {Form}. {Remedy}");
         return directory;
     }
 
     private JsonObject ReadEnvironment(MapBinder map)
     {
         SortedDictionary<string, string> variables = new(StringComparer.Ordinal);
-        foreach (var (key, value) in map.Entries("environment", "Example: environment: { LANG: C.UTF-8 }."))
+        foreach (var (key, value) in map.ReadEntries("environment", "Example: environment: { LANG: C.UTF-8 }."))
         {
-            var path = $"{map.PathOf("environment")}.{Printable.Text(key.Text)}";
+            var path = $"{map.PathOf("environment")}.{Printable.Escape(key.Text)}";
             var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0]) && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
-            if (!isName) _mistakes.Add(key, path, "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
-            else if (map.Scalar(value, path, "a string", "Use \"\" for an empty value.") is not { } text) continue;
-            else if (!IsPassable(text)) _mistakes.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
-            else if (!variables.TryAdd(key.Text, text)) _mistakes.Add(key, path, "is defined twice. Delete one of them.");
+            if (!isName) _errors.Add(key, path, "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
+            else if (map.ReadScalar(value, path, "a string", "Use \"\" for an empty value.") is not { } text) continue;
+            else if (!IsValidProcessArgument(text)) _errors.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
+            else if (!variables.TryAdd(key.Text, text)) _errors.Add(key, path, "is defined twice. Delete one of them.");
         }
         return new JsonObject(variables.Select(each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value)));
     }
@@ -202,12 +202,12 @@ internal sealed partial class ConfigurationReader
         const string Remedy = "Example: 10.0.0.100/24 or fd00::100/64. Without a prefix length, that of the interface is used.";
         var settings = new JsonObject();
         map.Require("address", Remedy);
-        if (map.Text("address", Form, Remedy) is { } text)
+        if (map.ReadString("address", Form, Remedy) is { } text)
         {
-            if (!TryAddressInNetwork(text, out var address, out var prefix)) map.Add("address", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
-            else if (NodeAddress.WhyNotMovable(address, prefix) is { } why) map.Add("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
-            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner) map.Add("address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
-            else if (!_resourceAddresses.TryAdd(address, map.At("address").Line)) map.Add("address", $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
+            if (!TryParseAddressWithPrefix(text, out var address, out var prefix)) map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+            else if (NodeAddress.CheckVirtualIp(address, prefix) is { } why) map.AddError("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
+            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner) map.AddError("address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
+            else if (!_resourceAddresses.TryAdd(address, map.LocationOf("address").Line)) map.AddError("address", $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
             settings["address"] = prefix == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefix}");
         }
         if (ReadInterface(map) is { } name) settings["interface"] = name;
@@ -218,27 +218,27 @@ internal sealed partial class ConfigurationReader
     {
         const string Form = "the name of a network interface";
         const string Remedy = "Use a name such as eth0, or delete the line to select the interface from the routing table.";
-        if (map.Text("interface", Form, Remedy) is not { } name) return null;
+        if (map.ReadString("interface", Form, Remedy) is not { } name) return null;
         var isName = name.Length is >= 1 and <= InterfaceNameMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
-        if (!isName) map.Add("interface", $"is {Printable.Value(name)}, but must be {Form}. {Remedy}");
+        if (!isName) map.AddError("interface", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
         return name;
     }
 
     /// <param name="prefix">The prefix length, or 0 if the text has none.</param>
-    private static bool TryAddressInNetwork(string text, out IPAddress address, out int prefix)
+    private static bool TryParseAddressWithPrefix(string text, out IPAddress address, out int prefix)
     {
         (address, prefix) = (IPAddress.None, 0);
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         if (text.AsSpan().ContainsAny('[', '%')) return false;
-        if (slash < 0) return NodeAddress.TryRead(text, out address);
+        if (slash < 0) return NodeAddress.TryParse(text, out address);
         if (!int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix)) return false;
-        return NodeAddress.TryRead(text.AsSpan(0, slash), out address) && prefix >= 1 && prefix <= (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
+        return NodeAddress.TryParse(text.AsSpan(0, slash), out address) && prefix >= 1 && prefix <= (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
     }
 
-    private static bool IsProgram(string text) => Path.IsPathRooted(text) && !text.EndsWith('/');
+    private static bool IsAbsoluteFilePath(string text) => Path.IsPathRooted(text) && !text.EndsWith('/');
 
     /// <summary>Returns true if the text can be passed to a program: it contains no NUL, which would truncate it, and no unpaired surrogate.</summary>
-    private static bool IsPassable(string text)
+    private static bool IsValidProcessArgument(string text)
     {
         for (var rest = text.AsSpan(); !rest.IsEmpty;)
         {

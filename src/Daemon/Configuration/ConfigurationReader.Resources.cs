@@ -14,7 +14,7 @@ internal sealed partial class ConfigurationReader
     private const int ResourceNameMax = 64;
     private const int RestartsMax = 1000;
 
-    private static readonly string[] ResourceWords =
+    private static readonly string[] ResourceKeys =
     [
         "name", "type", "unit", "script", "arguments", "status", "monitor", "command", "directory", "environment", "check", "check_command", "check_timeout", "start_timeout", "address", "interface", "started", "stopped",
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split", "on_stop_failure",
@@ -26,16 +26,16 @@ internal sealed partial class ConfigurationReader
     private List<ResourceSpec> ReadResources(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         const string Remedy = "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
-        var items = file.List("resources", Remedy);
-        if (items.Count > ResourcesMax) file.Add("resources", $"has {items.Count} entries, above the maximum of {ResourcesMax}. Combine related services into one resource.");
+        var items = file.ReadList("resources", Remedy);
+        if (items.Count > ResourcesMax) file.AddError("resources", $"has {items.Count} entries, above the maximum of {ResourcesMax}. Combine related services into one resource.");
 
         List<(string Name, MapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ResourcesMax); i++)
         {
-            if (file.Map(items[i], $"resources[{i}]", Remedy, ResourceWords) is { } map) named.Add((ReadResourceName(map), map));
+            if (file.ReadMap(items[i], $"resources[{i}]", Remedy, ResourceKeys) is { } map) named.Add((ReadResourceName(map), map));
         }
         List<(ResourceSpec Spec, MapBinder Map)> resources = [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
-        new ResourceRelations(resources, nodes, _mistakes).Check();
+        new ResourceConstraintValidator(resources, nodes, _errors).Check();
         return [.. resources.Select(each => each.Spec)];
     }
 
@@ -44,10 +44,10 @@ internal sealed partial class ConfigurationReader
         const string Form = "1 to 64 letters, digits, dots, dashes or underscores";
         const string Remedy = "Give the resource a name, such as name: web-ip.";
         map.Require("name", Remedy);
-        if (map.Text("name", Form, Remedy) is not { } name) return "";
+        if (map.ReadString("name", Form, Remedy) is not { } name) return "";
         var isName = name.Length is >= 1 and <= ResourceNameMax && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
-        if (!isName) map.Add("name", $"is {Printable.Value(name)}, but must be {Form}. {Remedy}");
-        else if (!_resources.TryAdd(name, map.At("name").Line)) map.Add("name", $"is {name}, which the resource on line {_resources[name]} already uses. Give each resource a unique name.");
+        if (!isName) map.AddError("name", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
+        else if (!_resources.TryAdd(name, map.LocationOf("name").Line)) map.AddError("name", $"is {name}, which the resource on line {_resources[name]} already uses. Give each resource a unique name.");
         return name;
     }
 
@@ -56,35 +56,35 @@ internal sealed partial class ConfigurationReader
         var (type, settings) = ReadTypeAndSettings(map, nodes);
         var only = ReadNodeNames(map, "only", nodes);
         var (failback, failbackAfter) = ReadFailback(map);
-        var isExclusive = map.Flag("exclusive", false);
+        var isExclusive = map.ReadBool("exclusive", false);
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPrefer(map, nodes, only),
             Only = [.. only.Order()],
-            With = ReadWith(map, name),
-            After = ReadOthers(map, "after", name),
-            ApartFrom = ReadOthers(map, "apart_from", name),
+            With = ReadColocation(map, name),
+            After = ReadResourceReferences(map, "after", name),
+            ApartFrom = ReadResourceReferences(map, "apart_from", name),
             Failback = failback,
             FailbackAfter = failbackAfter,
-            Restarts = (int)map.Number("restarts", 0, RestartsMax, ResourceSpec.RestartsDefault),
-            StopTimeout = map.Duration("stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
+            Restarts = (int)map.ReadNumber("restarts", 0, RestartsMax, ResourceSpec.RestartsDefault),
+            StopTimeout = map.ReadDuration("stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
             Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
             Exclusive = isExclusive,
-            ServesBothSides = map.Choice("split", false, ("serve-both", true)),
-            FencesOnStopFailure = map.Choice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
+            ServesBothSides = map.ReadChoice("split", false, ("serve-both", true)),
+            FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
         };
         CheckSplit(map, resource, quorum);
-        WarnOfWaiting(map, resource, nodes, quorum);
+        WarnOfUnfencedNodes(map, resource, nodes, quorum);
         return resource;
     }
 
     private void CheckSplit(MapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
     {
-        if (resource is { ServesBothSides: true, Exclusive: true }) map.Add("split", "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
+        if (resource is { ServesBothSides: true, Exclusive: true }) map.AddError("split", "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
         // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now decides.
-        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null }) map.Warn("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
+        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null }) map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
         if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null && map.Find("exclusive") is null or YamlScalar { Text: "false" })
-            _mistakes.Add(map.At("exclusive"), map.Path, "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
+            _errors.Add(map.LocationOf("exclusive"), map.Path, "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
     }
 
     private static (Failback When, TimeSpan After) ReadFailback(MapBinder map)
@@ -92,13 +92,13 @@ internal sealed partial class ConfigurationReader
         const string Form = "never, always or after DURATION";
         const string Remedy = "Example: failback: after 10m.";
         const string After = "after ";
-        if (map.Text("failback", Form, Remedy) is not { } text) return (Failback.Never, TimeSpan.Zero);
-        if (text is not "never" && map.Find("prefer") is null) map.Warn("failback", "has no effect without prefer: there is no preferred node to fail back to.");
+        if (map.ReadString("failback", Form, Remedy) is not { } text) return (Failback.Never, TimeSpan.Zero);
+        if (text is not "never" && map.Find("prefer") is null) map.AddWarning("failback", "has no effect without prefer: there is no preferred node to fail back to.");
         if (text is "never") return (Failback.Never, TimeSpan.Zero);
         if (text is "always") return (Failback.Always, TimeSpan.Zero);
         var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryDuration(text[After.Length..].Trim(), out var time)) map.Add("failback", $"is {Printable.Value(text)}, but must be {Form}. {Remedy}");
-        else if (time < min || time > max) map.Add("failback", $"is {Printable.Value(text)}, but the duration must be 1s to 24h. {Remedy}");
+        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryParseDuration(text[After.Length..].Trim(), out var time)) map.AddError("failback", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+        else if (time < min || time > max) map.AddError("failback", $"is {Printable.Quote(text)}, but the duration must be 1s to 24h. {Remedy}");
         else return (Failback.After, time);
         return (Failback.Never, TimeSpan.Zero);
     }
@@ -106,25 +106,25 @@ internal sealed partial class ConfigurationReader
     private List<NodeId> ReadPrefer(MapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
     {
         var prefer = ReadNodeNames(map, "prefer", nodes);
-        var outside = only.Count == 0 ? [] : prefer.Except(only).ToList();
-        if (outside.Count > 0) map.Add("prefer", $"lists {NamesOf(outside, nodes)}, which the key only excludes. Add the node to only, or remove it from prefer.");
+        var excluded = only.Count == 0 ? [] : prefer.Except(only).ToList();
+        if (excluded.Count > 0) map.AddError("prefer", $"lists {FormatNodeNames(excluded, nodes)}, which the key only excludes. Add the node to only, or remove it from prefer.");
         return prefer;
     }
 
-    internal static string NamesOf(IEnumerable<NodeId> chosen, IReadOnlyList<NodeConfiguration> nodes) =>
+    internal static string FormatNodeNames(IEnumerable<NodeId> chosen, IReadOnlyList<NodeConfiguration> nodes) =>
         string.Join(", ", chosen.Select(id => nodes.First(node => node.Id == id).Name));
 
     private List<NodeId> ReadNodeNames(MapBinder map, string key, List<NodeConfiguration> nodes)
     {
         List<NodeId> chosen = [];
         if (nodes.Count == 0) return chosen;   // already reported as an error in the nodes section
-        foreach (var (text, at, path) in map.TextOrTexts(key, "the name or id of a node", $"Example: {key}: [{Printable.Text(nodes[0].Name)}]."))
+        foreach (var (text, at, path) in map.ReadStringOrStrings(key, "the name or id of a node", $"Example: {key}: [{Printable.Escape(nodes[0].Name)}]."))
         {
-            if (FindNode(nodes, text) is not { } node) _mistakes.Add(at, path, () => $"is {Printable.Value(text)}, which is not a configured node. {Meant(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
-            else if (chosen.Contains(node.Id)) _mistakes.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
+            if (FindNode(nodes, text) is not { } node) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which is not a configured node. {SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
+            else if (chosen.Contains(node.Id)) _errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.Add(key, "is an empty list. List node names, or delete the line to allow all nodes.");
+        if (map.Find(key) is YamlList { Items.Count: 0 }) map.AddError(key, "is an empty list. List node names, or delete the line to allow all nodes.");
         return chosen;
     }
 
@@ -132,26 +132,26 @@ internal sealed partial class ConfigurationReader
         nodes.Find(node => node.Name == text)
         ?? (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(node => node.Id.Value == id) : null);
 
-    private string? ReadWith(MapBinder map, string self)
+    private string? ReadColocation(MapBinder map, string self)
     {
-        if (map.Find("with") is not YamlList) return ReadOthers(map, "with", self).FirstOrDefault();
-        map.Add("with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
+        if (map.Find("with") is not YamlList) return ReadResourceReferences(map, "with", self).FirstOrDefault();
+        map.AddError("with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
         return null;
     }
 
     /// <summary>Parses a list of references to other resources. The result is sorted, so the order in the file makes no difference.</summary>
-    private List<string> ReadOthers(MapBinder map, string key, string self)
+    private List<string> ReadResourceReferences(MapBinder map, string key, string self)
     {
         const string Remedy = "Use a name from the resources section.";
         HashSet<string> others = new(StringComparer.Ordinal);
-        foreach (var (name, at, path) in map.TextOrTexts(key, "the name of a resource", Remedy))
+        foreach (var (name, at, path) in map.ReadStringOrStrings(key, "the name of a resource", Remedy))
         {
-            if (!_resources.ContainsKey(name)) _mistakes.Add(at, path, () => $"is {Printable.Value(name)}, which is not a configured resource. {Meant(name, _resources.Keys.Where(each => each != self), Remedy)}");
-            else if (name == self) _mistakes.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
-            else if (!others.Add(name)) _mistakes.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");
+            if (!_resources.ContainsKey(name)) _errors.Add(at, path, () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _resources.Keys.Where(each => each != self), Remedy)}");
+            else if (name == self) _errors.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
+            else if (!others.Add(name)) _errors.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");
         }
         return [.. others.Order(StringComparer.Ordinal)];
     }
 
-    private static string Meant(string word, IEnumerable<string> known, string remedy) => NearestKey.Of(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
+    private static string SuggestNearest(string word, IEnumerable<string> known, string remedy) => NearestKey.Find(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
 }

@@ -10,10 +10,10 @@ internal sealed class CurrentConfiguration
     private readonly ConcurrentDictionary<NodeId, string> _names = [];
     private ClusterConfiguration _value;
 
-    public CurrentConfiguration(ClusterConfiguration start)
+    public CurrentConfiguration(ClusterConfiguration initial)
     {
-        _value = start;
-        Remember(start);
+        _value = initial;
+        RecordNodeNames(initial);
     }
 
     /// <summary>The current configuration. To get several consistent values, read this property once and keep the result.</summary>
@@ -22,7 +22,7 @@ internal sealed class CurrentConfiguration
         get => Volatile.Read(ref _value);
         set
         {
-            Remember(value);
+            RecordNodeNames(value);
             Volatile.Write(ref _value, value);
         }
     }
@@ -31,9 +31,9 @@ internal sealed class CurrentConfiguration
     public string? NameOf(NodeId node) => _names.GetValueOrDefault(node);
 
     /// <summary>Returns the name of a node for use in messages, or <c>node-ID</c> if the node was never configured.</summary>
-    public string NameOrNumberOf(NodeId node) => NameOf(node) ?? $"node-{node}";
+    public string GetDisplayName(NodeId node) => NameOf(node) ?? $"node-{node}";
 
-    private void Remember(ClusterConfiguration configuration)
+    private void RecordNodeNames(ClusterConfiguration configuration)
     {
         foreach (var node in configuration.Nodes) _names[node.Id] = node.Name;
     }

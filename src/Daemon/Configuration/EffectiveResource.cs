@@ -10,16 +10,16 @@ namespace Membership.Daemon.Configuration;
 internal static class EffectiveResource
 {
     /// <summary>Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific settings come last.</summary>
-    public static string Text(ClusterConfiguration configuration, ResourceSpec resource)
+    public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
     {
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append("with", [with]);
         Append("after", resource.After);
         Append("apart_from", resource.ApartFrom);
-        Append("prefer", Names(configuration, resource.Prefer));
-        Append("only", Names(configuration, resource.Only));
-        text.Append(CultureInfo.InvariantCulture, $" failback {Failback(resource)} restarts {resource.Restarts} stop_timeout {Units.Text(resource.StopTimeout)}");
-        if (resource.Probes.Count > 0) text.Append(CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Text(probe)))}]");
+        Append("prefer", GetNodeNames(configuration, resource.Prefer));
+        Append("only", GetNodeNames(configuration, resource.Only));
+        text.Append(CultureInfo.InvariantCulture, $" failback {Failback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
+        if (resource.Probes.Count > 0) text.Append(CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");
         text.Append(CultureInfo.InvariantCulture, $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothSides ? " split serve-both" : "")}");
         if (resource.FencesOnStopFailure != resource.Exclusive) text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {OnStopFailure(resource)}");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
@@ -32,20 +32,20 @@ internal static class EffectiveResource
     }
 
     /// <summary>Returns all settings of a resource as JSON. Unset values are null or empty.</summary>
-    public static JsonObject Json(ClusterConfiguration configuration, ResourceSpec resource) => new()
+    public static JsonObject ToJson(ClusterConfiguration configuration, ResourceSpec resource) => new()
     {
         ["name"] = resource.Name,
         ["type"] = resource.Type,
         ["settings"] = JsonNode.Parse(resource.Settings),
         ["with"] = resource.With,
-        ["after"] = Array(resource.After),
-        ["apart_from"] = Array(resource.ApartFrom),
-        ["prefer"] = Array(Names(configuration, resource.Prefer)),
-        ["only"] = Array(Names(configuration, resource.Only)),
+        ["after"] = ToJsonArray(resource.After),
+        ["apart_from"] = ToJsonArray(resource.ApartFrom),
+        ["prefer"] = ToJsonArray(GetNodeNames(configuration, resource.Prefer)),
+        ["only"] = ToJsonArray(GetNodeNames(configuration, resource.Only)),
         ["failback"] = Failback(resource),
         ["restarts"] = resource.Restarts,
         ["stop_timeout_ms"] = resource.StopTimeout.TotalMilliseconds,
-        ["probes"] = Array(resource.Probes),
+        ["probes"] = ToJsonArray(resource.Probes),
         ["exclusive"] = resource.Exclusive,
         ["split"] = resource.ServesBothSides ? "serve-both" : null,
         ["on_stop_failure"] = OnStopFailure(resource),
@@ -55,11 +55,11 @@ internal static class EffectiveResource
 
     private static string Failback(ResourceSpec resource) => resource.Failback switch
     {
-        Membership.Failover.Failback.After => $"after {Units.Text(resource.FailbackAfter)}",
+        Membership.Failover.Failback.After => $"after {Units.Format(resource.FailbackAfter)}",
         var word => word.ToString().ToLowerInvariant(),
     };
 
-    private static string[] Names(ClusterConfiguration configuration, IReadOnlyList<NodeId> nodes) => [.. nodes.Select(configuration.NameOf)];
+    private static string[] GetNodeNames(ClusterConfiguration configuration, IReadOnlyList<NodeId> nodes) => [.. nodes.Select(configuration.NameOf)];
 
-    private static JsonArray Array(IReadOnlyList<string> words) => new([.. words.Select(word => JsonValue.Create(word))]);
+    private static JsonArray ToJsonArray(IReadOnlyList<string> words) => new([.. words.Select(word => JsonValue.Create(word))]);
 }

@@ -14,7 +14,7 @@ internal static class FenceAgents
         "fence_tripplite_snmp", "fence_vbox", "fence_virsh", "fence_virt", "fence_vmware", "fence_vmware_rest", "fence_vmware_soap", "fence_vmware_vcloud", "fence_wti", "fence_xenapi", "fence_xvm", "fence_zvmip",
     };
 
-    private static readonly Dictionary<string, string> OtherAgents = new (string Agents, string Does)[]
+    private static readonly Dictionary<string, string> UnsupportedAgents = new (string Agents, string Does)[]
     {
         ("fence_scsi fence_mpath", "it only revokes disk access, and the node keeps running"),
         ("fence_brocade fence_cisco_mds fence_ifmib fence_sanbox2", "it only disables a switch port, and the node keeps running"),
@@ -34,10 +34,10 @@ internal static class FenceAgents
     public static bool CutsPower(string agent) => PowerAgents.Contains(Path.GetFileName(agent));
 
     /// <summary>Describes why a known agent cannot cut the power or cannot confirm it. Returns null for a power fencing agent or an unknown agent.</summary>
-    public static string? DoesInstead(string agent) => OtherAgents.GetValueOrDefault(Path.GetFileName(agent));
+    public static string? DescribeLimitation(string agent) => UnsupportedAgents.GetValueOrDefault(Path.GetFileName(agent));
 
     /// <summary>The names of all known power fencing agents, used to suggest a correction for a mistyped name.</summary>
-    public static IEnumerable<string> Names => PowerAgents;
+    public static IEnumerable<string> PowerAgentNames => PowerAgents;
 
     /// <summary>Returns the canonical spelling of a parameter name. Agents treat dashes and underscores as equal.</summary>
     public static string Normalize(string parameter) => parameter.Replace('-', '_');
@@ -59,7 +59,7 @@ internal static class FenceAgents
     public const string Password = "password";
 
     /// <summary>Returns the agent parameter that receives the content of <c>secret_file</c>.</summary>
-    public static string MainSecret(string agent) => Path.GetFileName(agent) switch
+    public static string GetMainSecretParameter(string agent) => Path.GetFileName(agent) switch
     {
         "fence_aws" or "fence_aliyun" => "secret_key",
         "fence_ecloud" or "fence_ibm_vpc" => "apikey",
@@ -68,7 +68,7 @@ internal static class FenceAgents
     };
 
     /// <summary>Describes the case in which a parameter makes an agent report "off" for a node that may still be running. Returns null for a harmless parameter.</summary>
-    public static string? FalseOffCase(string parameter) => Normalize(parameter) switch
+    public static string? DescribeFalseOffRisk(string parameter) => Normalize(parameter) switch
     {
         "missing_as_off" => "when the plug is mistyped or missing",
         "network_fencing" => "as soon as the network is blocked, while the node still runs and writes to its disks",
@@ -76,5 +76,5 @@ internal static class FenceAgents
     };
 
     /// <summary>Returns the name of the Debian package that contains an agent.</summary>
-    public static string PackageOf(string agent) => agent is "fence_virt" or "fence_xvm" ? "fence-virt" : "fence-agents";
+    public static string GetPackageName(string agent) => agent is "fence_virt" or "fence_xvm" ? "fence-virt" : "fence-agents";
 }

@@ -22,10 +22,10 @@ internal sealed record FenceDevice(
     public (string Path, int Line, int Column) Source { get; init; } = ("", 0, 0);
 
     /// <summary>The parameter that receives the content of <see cref="SecretFile"/>. If the agent's main secret is already set explicitly, this is <c>password</c>.</summary>
-    public string SecretFileParameter => FenceAgents.MainSecret(Agent) is var name && IsSet(name) ? FenceAgents.Password : name;
+    public string SecretFileParameter => FenceAgents.GetMainSecretParameter(Agent) is var name && IsSet(name) ? FenceAgents.Password : name;
 
     /// <summary>Returns a parameter's value, treating dashes and underscores as equal, or null if it is not set. As in the agents, the last occurrence wins.</summary>
-    public string? ValueOf(string name) => Parameters.LastOrDefault(each => FenceAgents.IsSameParameter(each.Key, name)).Value;
+    public string? GetParameter(string name) => Parameters.LastOrDefault(each => FenceAgents.IsSameParameter(each.Key, name)).Value;
 
     /// <summary>Returns true if the agent receives this parameter, from the configuration or from a secret file.</summary>
     public bool Provides(string name) => IsSet(name) || (SecretFile is not null && FenceAgents.IsSameParameter(SecretFileParameter, name));

@@ -27,7 +27,7 @@ internal enum FenceRisk
 internal sealed record FenceFinding(FenceRisk Risk, NodeConfiguration Node, FenceDevice Device, string Text, string Remedy)
 {
     /// <summary>Converts the finding to the form that <c>config check</c> prints.</summary>
-    public Mistake In(string file) => new(file, Device.Source.Line, Device.Source.Column, Device.Source.Path, $"{Text}. {Remedy}");
+    public ConfigurationError ToConfigurationError(string file) => new(file, Device.Source.Line, Device.Source.Column, Device.Source.Path, $"{Text}. {Remedy}");
 }
 
 /// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start or a reload.</summary>
@@ -37,27 +37,27 @@ internal static class FenceReview
     /// <param name="configuration">The configuration that defines the devices.</param>
     /// <param name="agents">The metadata query results by agent. An agent without an entry has not responded yet.</param>
     /// <param name="isFileExposed">True if users other than its owner can read the configuration file.</param>
-    public static IEnumerable<FenceFinding> Of(
-        ClusterConfiguration configuration, IReadOnlyDictionary<string, AgentAnswer> agents, bool isFileExposed)
+    public static IEnumerable<FenceFinding> Review(
+        ClusterConfiguration configuration, IReadOnlyDictionary<string, AgentQueryResult> agents, bool isFileExposed)
     {
-        var isPair = configuration.Quorum is { Mode: QuorumMode.TwoNode, Witness: null };
+        var isTwoNodeWithoutWitness = configuration.Quorum is { Mode: QuorumMode.TwoNode, Witness: null };
         foreach (var node in configuration.Nodes)
         {
             foreach (var (level, device) in node.Fence.SelectMany(static level => level.Select(device => (level, device))))
             {
                 if (agents.TryGetValue(device.Agent, out var answer)
-                    && Timeout(node, level, device, answer.Metadata, isPair) is { } timeout)
+                    && CheckTimeout(node, level, device, answer.Metadata, isTwoNodeWithoutWitness) is { } timeout)
                     yield return timeout;
-                foreach (var finding in FalseOffs(node, device)) yield return finding;
-                if (isFileExposed && ExposedSecrets(node, device) is { } secrets) yield return secrets;
+                foreach (var finding in CheckFalseOffParameters(node, device)) yield return finding;
+                if (isFileExposed && CheckExposedSecrets(node, device) is { } secrets) yield return secrets;
             }
-            if (After(node) is { } after) yield return after;
+            if (CheckAfterSetting(node) is { } after) yield return after;
         }
-        foreach (var (node, device, others) in SharedDevices.Find(configuration.Nodes)) yield return Shared(node, device, others);
+        foreach (var (node, device, others) in SharedDevices.Find(configuration.Nodes)) yield return CreateSharedDeviceFinding(node, device, others);
     }
 
     /// <summary>Returns true if users other than its owner can read the file, and false if they cannot or the mode is unknown.</summary>
-    public static bool IsExposed(string file)
+    public static bool IsReadableByOthers(string file)
     {
         try
         {
@@ -71,63 +71,63 @@ internal static class FenceReview
 
     /// <summary>Returns the remedy text that recommends a value for <c>off_within</c>.</summary>
     public static string TimeoutRemedy(PowerOffTime time) => time.Minimum > PowerOffTime.OffWithinMax
-        ? $"Set off_within: {Seconds(PowerOffTime.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
-        : $"Set off_within: {Seconds(new[] { time.Recommended, PowerOffTime.OffWithinMax }.Min())} for this device.";
+        ? $"Set off_within: {FormatSeconds(PowerOffTime.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
+        : $"Set off_within: {FormatSeconds(new[] { time.Recommended, PowerOffTime.OffWithinMax }.Min())} for this device.";
 
-    private static FenceFinding? Timeout(
-        NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, AgentMetadata? metadata, bool isPair)
+    private static FenceFinding? CheckTimeout(
+        NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, AgentMetadata? metadata, bool isTwoNodeWithoutWitness)
     {
-        var outlets = level.Count(other => Address(other) == Address(device));   // the keeper switches these one after the other
-        var agent = Printable.Text(Path.GetFileName(device.Agent));
-        var harm = isPair ? "both nodes could power each other off" : "successful fencing could be recorded as failed";
-        if (PowerOffTime.Of(device, metadata)?.Times(outlets) is { } time)
+        var outlets = level.Count(other => GetAddress(other) == GetAddress(device));   // the keeper switches these one after the other
+        var agent = Printable.Escape(Path.GetFileName(device.Agent));
+        var consequence = isTwoNodeWithoutWitness ? "both nodes could power each other off" : "successful fencing could be recorded as failed";
+        if (PowerOffTime.Estimate(device, metadata)?.ForOutlets(outlets) is { } time)
         {
-            var text = $"may take {Seconds(time.Switch)} to cut the power, according to power_timeout and power_wait of {agent}. "
-                + $"Its limit of {Units.Text(device.OffWithin)} is too short for that and the status queries: {harm}";
+            var text = $"may take {FormatSeconds(time.Switch)} to cut the power, according to power_timeout and power_wait of {agent}. "
+                + $"Its limit of {Units.Format(device.OffWithin)} is too short for that and the status queries: {consequence}";
             return device.OffWithin < time.Minimum ? new FenceFinding(FenceRisk.Timeout, node, device, text, TimeoutRemedy(time)) : null;
         }
 
         // Only a two-node cluster without a witness depends on this bound for safety. An explicit off_within is the operator's statement of the bound.
-        if (!isPair || device.HasOffWithin) return null;
+        if (!isTwoNodeWithoutWitness || device.HasOffWithin) return null;
         return new FenceFinding(
             FenceRisk.Timeout, node, device,
             $"has no known power-off time, because no power_timeout of {agent} was found. "
-            + $"If it needs longer than the default limit of {Units.Text(device.OffWithin)}, {harm}",
-            $"{TimeoutRemedy(PowerOffTime.Usual.Times(outlets))} That allows {Seconds(PowerOffTime.Usual.Switch)} to cut the power; "
+            + $"If it needs longer than the default limit of {Units.Format(device.OffWithin)}, {consequence}",
+            $"{TimeoutRemedy(PowerOffTime.Typical.ForOutlets(outlets))} That allows {FormatSeconds(PowerOffTime.Typical.Switch)} to cut the power; "
             + "if you have measured the device, set twice its time instead.");
     }
 
-    private static IEnumerable<FenceFinding> FalseOffs(NodeConfiguration node, FenceDevice device) =>
+    private static IEnumerable<FenceFinding> CheckFalseOffParameters(NodeConfiguration node, FenceDevice device) =>
         from name in device.Parameters.Keys
-        let when = FenceAgents.FalseOffCase(name)
+        let when = FenceAgents.DescribeFalseOffRisk(name)
         where when is not null
         select new FenceFinding(
             FenceRisk.FalseOff, node, device, $"has the parameter {name}, which makes the agent report \"off\" {when}",
             "Delete the parameter. Until then, it is omitted from status queries.");
 
-    private static FenceFinding? ExposedSecrets(NodeConfiguration node, FenceDevice device)
+    private static FenceFinding? CheckExposedSecrets(NodeConfiguration node, FenceDevice device)
     {
-        string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret).Select(static name => Printable.Text(name))];
+        string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret).Select(static name => Printable.Escape(name))];
         return names.Length == 0 ? null : new FenceFinding(
-            FenceRisk.ExposedSecret, node, device, $"has the secret {Names.Of(names)} in a configuration file that other users can read",
+            FenceRisk.ExposedSecret, node, device, $"has the secret {Names.Join(names)} in a configuration file that other users can read",
             "Put each secret in its own file with mode 0600 and refer to it: "
             + $"secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
     }
 
-    private static FenceFinding? After(NodeConfiguration node) =>
+    private static FenceFinding? CheckAfterSetting(NodeConfiguration node) =>
         node.StaysOff && node.Fence.FirstOrDefault(static level => !level.Any(static device => device.StaysOff)) is [var device, ..]
             ? new FenceFinding(
                 FenceRisk.After, node, device, "also leaves its node powered off, because after: off on another level applies to the whole node",
                 "Set after: off on every level, or on none.")
             : null;
 
-    private static FenceFinding Shared(NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(
+    private static FenceFinding CreateSharedDeviceFinding(NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(
         FenceRisk.Shared, node, device,
-        $"is also configured for {Names.Of([.. others.Select(static other => other.Name)])}, so fencing one node could power off another"
+        $"is also configured for {Names.Join([.. others.Select(static other => other.Name)])}, so fencing one node could power off another"
         + (device.IsAmbiguous ? ". The device is not used until this is corrected" : ""),
         "Check the address and the plug: each node needs its own.");
 
-    private static string Address(FenceDevice device) => device.ValueOf("ip") ?? device.ValueOf("ipaddr") ?? "";
+    private static string GetAddress(FenceDevice device) => device.GetParameter("ip") ?? device.GetParameter("ipaddr") ?? "";
 
-    private static string Seconds(TimeSpan time) => $"{(long)Math.Ceiling(time.TotalSeconds)}s";
+    private static string FormatSeconds(TimeSpan time) => $"{(long)Math.Ceiling(time.TotalSeconds)}s";
 }

@@ -8,40 +8,40 @@ namespace Membership.Daemon.Configuration;
 /// <summary>Checks the owner and permissions of secret files, which must be accessible only to their owner.</summary>
 internal static partial class FileOwner
 {
-    private const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
+    private const UnixFileMode GroupAndOtherAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
     /// <summary>Checks that root or the current user owns the file and that no other user has access. Returns null if so, or an error message with the command that fixes it.</summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="what">The noun phrase for the file that begins the error message.</param>
+    /// <param name="description">The noun phrase for the file that begins the error message.</param>
     /// <exception cref="FileNotFoundException">The file does not exist.</exception>
     /// <exception cref="IOException">The file's status cannot be read.</exception>
-    public static string? WhyUnsafe(string path, string what = "the key file")
+    public static string? CheckPermissions(string path, string description = "the key file")
     {
         var mode = File.GetUnixFileMode(path);
-        var owner = OwnerOf(path);
+        var owner = GetOwnerId(path);
         if (owner != 0 && owner != UnixPeer.OwnUserId)
-            return string.Create(CultureInfo.InvariantCulture, $"{what} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. Run: chown {UnixPeer.OwnUserId} {path}");
-        if ((mode & Others) != 0)
-            return $"{what} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {path}";
+            return string.Create(CultureInfo.InvariantCulture, $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. Run: chown {UnixPeer.OwnUserId} {path}");
+        if ((mode & GroupAndOtherAccess) != 0)
+            return $"{description} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {path}";
         return null;
     }
 
     /// <summary>Returns the user id of a file's owner.</summary>
-    public static uint OwnerOf(string path)
+    public static uint GetOwnerId(string path)
     {
-        Span<byte> answer = stackalloc byte[256];   // struct statx has 256 bytes on every architecture
-        if (statx(AtCurrentDirectory, path, 0, StatxUid, answer) == 0) return BitConverter.ToUInt32(answer[StatxUidOffset..]);
+        Span<byte> buffer = stackalloc byte[256];   // struct statx has 256 bytes on every architecture
+        if (statx(AtCurrentDirectory, path, 0, StatxUid, buffer) == 0) return BitConverter.ToUInt32(buffer[StatxUidOffset..]);
         var errno = Marshal.GetLastPInvokeError();
         var why = new Win32Exception(errno).Message;
-        throw errno == NoEntry ? new FileNotFoundException($"{path}: {why}", path) : new IOException($"{path}: {why}");
+        throw errno == Enoent ? new FileNotFoundException($"{path}: {why}", path) : new IOException($"{path}: {why}");
     }
 
     private const int AtCurrentDirectory = -100;
     private const uint StatxUid = 0x8;
     private const int StatxUidOffset = 20;   // after stx_mask (4 bytes), stx_blksize (4), stx_attributes (8) and stx_nlink (4)
-    private const int NoEntry = 2;
+    private const int Enoent = 2;
 
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int statx(int directory, string path, int flags, uint mask, Span<byte> answer);
+    private static partial int statx(int directory, string path, int flags, uint mask, Span<byte> buffer);
 }

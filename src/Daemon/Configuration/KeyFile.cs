@@ -17,18 +17,18 @@ internal static class KeyFile
     private const int IdMax = 255;
 
     private const int SecretBytes = 32;
-    private const string LineForm = "but must have the form \"id active|accepted base64\"";
+    private const string LineSyntaxText = "but must have the form \"id active|accepted base64\"";
 
     /// <summary>Checks the file's owner and mode, then reads and validates the keys.</summary>
     /// <returns>The keys, or an empty list if there are errors. Every error message ends with its remedy.</returns>
-    public static IReadOnlyList<ClusterKey> Read(string path, MistakeList mistakes)
+    public static IReadOnlyList<ClusterKey> Read(string path, ConfigurationErrorList errors)
     {
         byte[] bytes;
         try
         {
-            if (FileOwner.WhyUnsafe(path) is { } why)
+            if (FileOwner.CheckPermissions(path) is { } why)
             {
-                mistakes.Add(new Mistake(path, 0, 0, "", why));
+                errors.Add(new ConfigurationError(path, 0, 0, "", why));
                 return [];
             }
             using var stream = File.OpenRead(path);
@@ -36,29 +36,29 @@ internal static class KeyFile
             var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             if (length > FileBytesMax)
             {
-                mistakes.Add(new Mistake(path, 0, 0, "", $"the key file is larger than {FileBytesMax} bytes. Check that the path points to a key file."));
+                errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file is larger than {FileBytesMax} bytes. Check that the path points to a key file."));
                 return [];
             }
             bytes = bytes[..length];
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file does not exist. Copy it from another node, or create the cluster's first key:\n" +
+            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file does not exist. Copy it from another node, or create the cluster's first key:\n" +
                 $"  (umask 077; echo \"1 active $(head -c {SecretBytes} /dev/urandom | base64)\" > {path})"));
             return [];
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
+            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
             return [];
         }
-        var keys = Parse(path, bytes, mistakes);
+        var keys = Parse(path, bytes, errors);
         CryptographicOperations.ZeroMemory(bytes);
-        return mistakes.IsEmpty ? keys : [];
+        return errors.IsEmpty ? keys : [];
     }
 
     /// <summary>Parses and validates the contents of a key file.</summary>
-    public static IReadOnlyList<ClusterKey> Parse(string path, ReadOnlySpan<byte> bytes, MistakeList mistakes)
+    public static IReadOnlyList<ClusterKey> Parse(string path, ReadOnlySpan<byte> bytes, ConfigurationErrorList errors)
     {
         if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];   // some editors write a byte order mark
         List<ClusterKey> keys = [];
@@ -73,74 +73,74 @@ internal static class KeyFile
             text = text.Trim(" \t\r"u8);
             if (text.IsEmpty) continue;
             var wrong = ParseLine(text, out var number, secret);
-            if (wrong is WrongLine.None) wrong = IsKnown(keys, (byte)number, secret);
-            if (wrong is WrongLine.None) keys.Add(new ClusterKey((byte)number, IsActive(text), secret.ToArray()));
-            else mistakes.Add(line, (wrong, number), static what => Sentence(what.wrong, what.number));
+            if (wrong is LineError.None) wrong = CheckDuplicates(keys, (byte)number, secret);
+            if (wrong is LineError.None) keys.Add(new ClusterKey((byte)number, IsActive(text), secret.ToArray()));
+            else errors.Add(line, (wrong, number), static what => FormatLineError(what.wrong, what.number));
         }
         CryptographicOperations.ZeroMemory(secret);
-        if (!mistakes.IsEmpty) return [];
+        if (!errors.IsEmpty) return [];
         if (keys.Count > ClusterKey.Max)
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.Max}. Delete the oldest keys that are marked accepted."));
+            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.Max}. Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
         if (active != 1)
-            mistakes.Add(new Mistake(path, 0, 0, "", $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
+            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
                 .Replace(": .", ".", StringComparison.Ordinal)));
-        return mistakes.IsEmpty ? keys : [];
+        return errors.IsEmpty ? keys : [];
     }
 
     // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that count is wrong.
-    private static WrongLine ParseLine(ReadOnlySpan<byte> text, out int number, Span<byte> secret)
+    private static LineError ParseLine(ReadOnlySpan<byte> text, out int number, Span<byte> secret)
     {
-        Span<Range> words = stackalloc Range[4];
-        number = SplitWords(text, words);
-        if (number != 3) return WrongLine.Words;
-        if (!Utf8Parser.TryParse(text[words[0]], out byte id, out var used) || used != text[words[0]].Length || id == 0) return WrongLine.Id;
+        Span<Range> fields = stackalloc Range[4];
+        number = SplitFields(text, fields);
+        if (number != 3) return LineError.FieldCount;
+        if (!Utf8Parser.TryParse(text[fields[0]], out byte id, out var used) || used != text[fields[0]].Length || id == 0) return LineError.Id;
         number = id;
-        if (!text[words[1]].SequenceEqual("active"u8) && !text[words[1]].SequenceEqual("accepted"u8)) return WrongLine.State;
-        var status = Base64.DecodeFromUtf8(text[words[2]], secret, out var consumed, out var written);
-        if (status != System.Buffers.OperationStatus.Done || consumed != text[words[2]].Length || written != SecretBytes) return WrongLine.Secret;
-        return IsWeak(secret) ? WrongLine.Weak : WrongLine.None;
+        if (!text[fields[1]].SequenceEqual("active"u8) && !text[fields[1]].SequenceEqual("accepted"u8)) return LineError.State;
+        var status = Base64.DecodeFromUtf8(text[fields[2]], secret, out var consumed, out var written);
+        if (status != System.Buffers.OperationStatus.Done || consumed != text[fields[2]].Length || written != SecretBytes) return LineError.Secret;
+        return IsWeak(secret) ? LineError.Weak : LineError.None;
     }
 
     // Requires a line that ParseLine has accepted.
     private static bool IsActive(ReadOnlySpan<byte> text)
     {
-        Span<Range> words = stackalloc Range[4];
-        SplitWords(text, words);
-        return text[words[1]].SequenceEqual("active"u8);
+        Span<Range> fields = stackalloc Range[4];
+        SplitFields(text, fields);
+        return text[fields[1]].SequenceEqual("active"u8);
     }
 
-    private static WrongLine IsKnown(List<ClusterKey> keys, byte id, ReadOnlySpan<byte> secret)
+    private static LineError CheckDuplicates(List<ClusterKey> keys, byte id, ReadOnlySpan<byte> secret)
     {
-        var result = WrongLine.None;
+        var result = LineError.None;
         foreach (var key in keys)
         {
-            if (key.Id == id) return WrongLine.IdTwice;
-            if (CryptographicOperations.FixedTimeEquals(key.Secret, secret)) result = WrongLine.SecretTwice;
+            if (key.Id == id) return LineError.DuplicateId;
+            if (CryptographicOperations.FixedTimeEquals(key.Secret, secret)) result = LineError.DuplicateSecret;
         }
         return result;
     }
 
-    private static string Sentence(WrongLine wrong, int number) => wrong switch
+    private static string FormatLineError(LineError wrong, int number) => wrong switch
     {
-        WrongLine.Words => $"the line has {Counted.Of(number, "field")}, {LineForm}. Use exactly three fields.",
-        WrongLine.Id => $"the first field is not a key id from 1 to {IdMax}. Start the line with the key id.",
-        WrongLine.State => $"the second field of key {number} is invalid. Use active or accepted.",
-        WrongLine.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
-        WrongLine.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
-        WrongLine.IdTwice => $"key id {number} is used twice. Give each key a unique id.",
-        WrongLine.SecretTwice => $"key {number} has the same secret as another key. Generate a new secret with: head -c {SecretBytes} /dev/urandom | base64",
+        LineError.FieldCount => $"the line has {Plural.Format(number, "field")}, {LineSyntaxText}. Use exactly three fields.",
+        LineError.Id => $"the first field is not a key id from 1 to {IdMax}. Start the line with the key id.",
+        LineError.State => $"the second field of key {number} is invalid. Use active or accepted.",
+        LineError.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
+        LineError.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
+        LineError.DuplicateId => $"key id {number} is used twice. Give each key a unique id.",
+        LineError.DuplicateSecret => $"key {number} has the same secret as another key. Generate a new secret with: head -c {SecretBytes} /dev/urandom | base64",
         _ => throw new UnreachableException($"unexpected key line error {wrong}"),
     };
 
-    private static int SplitWords(ReadOnlySpan<byte> text, Span<Range> words)
+    private static int SplitFields(ReadOnlySpan<byte> text, Span<Range> fields)
     {
         var (count, at) = (0, 0);
-        while (at < text.Length && count < words.Length)
+        while (at < text.Length && count < fields.Length)
         {
             var end = text[at..].IndexOfAny((byte)' ', (byte)'\t');
             var stop = end < 0 ? text.Length : at + end;
-            if (stop > at) words[count++] = at..stop;
+            if (stop > at) fields[count++] = at..stop;
             at = stop + 1;
         }
         return count;
@@ -150,21 +150,21 @@ internal static class KeyFile
     private static bool IsWeak(ReadOnlySpan<byte> secret)
     {
         var step = (byte)(secret[1] - secret[0]);
-        var even = true;
-        for (var i = 2; i < secret.Length; i++) even &= (byte)(secret[i] - secret[i - 1]) == step;
-        return even || !secret.ContainsAnyExceptInRange((byte)' ', (byte)'~');
+        var hasConstantStep = true;
+        for (var i = 2; i < secret.Length; i++) hasConstantStep &= (byte)(secret[i] - secret[i - 1]) == step;
+        return hasConstantStep || !secret.ContainsAnyExceptInRange((byte)' ', (byte)'~');
     }
 
     /// <summary>The reasons for rejecting a line of the key file.</summary>
-    private enum WrongLine
+    private enum LineError
     {
         None,
-        Words,
+        FieldCount,
         Id,
         State,
         Secret,
         Weak,
-        IdTwice,
-        SecretTwice,
+        DuplicateId,
+        DuplicateSecret,
     }
 }

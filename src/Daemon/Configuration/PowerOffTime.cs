@@ -11,7 +11,7 @@ internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
     public static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
 
     /// <summary>The defaults that most of ClusterLabs' agents have.</summary>
-    public static readonly PowerOffTime Usual = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5));
+    public static readonly PowerOffTime Typical = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5));
 
     private const double SecondsMax = 24 * 3600;
 
@@ -25,23 +25,23 @@ internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
     public TimeSpan Recommended => TimeSpan.FromSeconds(Math.Ceiling((Login + (Minimum * 4 / 3)).TotalSeconds / 5) * 5);
 
     /// <summary>Computes the time from the device's parameters, falling back to the agent's defaults. Returns null if neither has a <c>power_timeout</c>.</summary>
-    public static PowerOffTime? Of(FenceDevice device, AgentMetadata? metadata)
+    public static PowerOffTime? Estimate(FenceDevice device, AgentMetadata? metadata)
     {
         // A power_timeout of 0 means "wait forever" and gives no information about the device.
-        var polls = Seconds(device.ValueOf("power_timeout")) is > 0 and var own ? own : Seconds(metadata?.Find("power_timeout")?.Default);
+        var polls = ParseSeconds(device.GetParameter("power_timeout")) is > 0 and var own ? own : ParseSeconds(metadata?.Find("power_timeout")?.Default);
         if (polls is not > 0) return null;
         // The agents count power_timeout in status queries, with a pause between them.
         var seconds = (polls.Value * Math.Max(1, Setting("stonith_status_sleep") ?? 1)) + (Setting("power_wait") ?? 0);
-        var login = Setting("login_timeout") is > 0 and var limit ? TimeSpan.FromSeconds(limit) : Usual.Login;
+        var login = Setting("login_timeout") is > 0 and var limit ? TimeSpan.FromSeconds(limit) : Typical.Login;
         return new PowerOffTime(TimeSpan.FromSeconds(Math.Min(seconds, SecondsMax)), login);
 
-        double? Setting(string name) => Seconds(device.ValueOf(name)) ?? Seconds(metadata?.Find(name)?.Default);
+        double? Setting(string name) => ParseSeconds(device.GetParameter(name)) ?? ParseSeconds(metadata?.Find(name)?.Default);
     }
 
     /// <summary>Returns the total time for several outlets that are switched in sequence.</summary>
-    public PowerOffTime Times(int outlets) => new(Switch * outlets, Login * outlets);
+    public PowerOffTime ForOutlets(int outlets) => new(Switch * outlets, Login * outlets);
 
-    private static double? Seconds(string? text) =>
+    private static double? ParseSeconds(string? text) =>
         double.TryParse(text?.TrimEnd('s'), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value >= 0
             ? Math.Min(Math.Ceiling(value), SecondsMax)
             : null;

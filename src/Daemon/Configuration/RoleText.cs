@@ -9,5 +9,5 @@ internal static class RoleText
     public static IReadOnlyList<Role> Grantable { get; } = [Role.Read, Role.App, Role.Operate, Role.Admin];
 
     /// <summary>Returns "read", "app", "operate" or "admin", or "none" for a caller without a role.</summary>
-    public static string Of(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();
+    public static string Format(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();
 }

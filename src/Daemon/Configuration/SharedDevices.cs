@@ -17,7 +17,7 @@ internal static class SharedDevices
         IEnumerable<NodeConfiguration> nodes) =>
         from node in nodes
         from device in node.Fence.SelectMany(static level => level)
-        group (Node: node, Device: device) by Target(device) into same
+        group (Node: node, Device: device) by GetOutletKey(device) into same
         from use in same
         let others = same.Select(static each => each.Node).Where(each => each.Id != use.Node.Id).DistinctBy(static each => each.Id).ToList()
         where others.Count > 0
@@ -30,34 +30,34 @@ internal static class SharedDevices
     public static List<NodeConfiguration> DisableAmbiguous(List<NodeConfiguration> nodes)
     {
         if (nodes.Count <= 2) return nodes;
-        var users = nodes.SelectMany(static node => node.Fence.Take(1).SelectMany(static level => level).Select(Target).Distinct())
+        var nodeCounts = nodes.SelectMany(static node => node.Fence.Take(1).SelectMany(static level => level).Select(GetOutletKey).Distinct())
             .CountBy(static target => target).ToDictionary();
         return [.. nodes.Select(node => node.Fence.Count == 0 ? node : node with
         {
-            Fence = [[.. node.Fence[0].Select(device => device with { IsAmbiguous = users[Target(device)] > 1 })], .. node.Fence.Skip(1)],
+            Fence = [[.. node.Fence[0].Select(device => device with { IsAmbiguous = nodeCounts[GetOutletKey(device)] > 1 })], .. node.Fence.Skip(1)],
         })];
     }
 
     /// <summary>Returns a key that is equal for two devices that switch the same outlet. For a custom agent all parameters count, because any of them may select the node.</summary>
-    private static string Target(FenceDevice device)
+    private static string GetOutletKey(FenceDevice device)
     {
-        var parameters = device.Parameters.Select(static each => (Name: CurrentName(each.Key), each.Value)).ToList();
+        var parameters = device.Parameters.Select(static each => (Name: CanonicalName(each.Key), each.Value)).ToList();
         if (!FenceAgents.CutsPower(device.Agent) || !parameters.Exists(static each => each.Name == "ip"))
         {
             var files = device.SecretFiles.Values.Append(device.SecretFile).Order(StringComparer.Ordinal);
-            return string.Join('\n', [device.Agent, .. Lines(parameters), .. files]);
+            return string.Join('\n', [device.Agent, .. FormatParameters(parameters), .. files]);
         }
 
         // The agent name is not part of the key, because one BMC or PDU can be reached over several protocols.
         parameters.RemoveAll(static each => AccessParameters.Contains(each.Name) || FenceAgents.IsSecret(each.Name));
-        return string.Join('\n', Lines(parameters));
+        return string.Join('\n', FormatParameters(parameters));
     }
 
-    private static IEnumerable<string> Lines(IEnumerable<(string Name, string Value)> parameters) => parameters
+    private static IEnumerable<string> FormatParameters(IEnumerable<(string Name, string Value)> parameters) => parameters
         .Select(static each => $"{each.Name}={(each.Name == "ip" ? each.Value.ToUpperInvariant() : each.Value)}")
         .Order(StringComparer.Ordinal);
 
-    private static string CurrentName(string parameter) => FenceAgents.Normalize(parameter) switch
+    private static string CanonicalName(string parameter) => FenceAgents.Normalize(parameter) switch
     {
         "ipaddr" => "ip",
         "port" => "plug",

@@ -15,12 +15,12 @@ internal sealed partial class YamlReader
     /// <summary>The maximum nesting depth of maps and lists.</summary>
     public const int DepthMax = 16;
 
-    private readonly MistakeList _mistakes;
+    private readonly ConfigurationErrorList _errors;
     private readonly Parser _parser;
 
-    private YamlReader(string text, MistakeList mistakes)
+    private YamlReader(string text, ConfigurationErrorList errors)
     {
-        _mistakes = mistakes;
+        _errors = errors;
         _parser = new Parser(new StringReader(text));
     }
 
@@ -35,39 +35,39 @@ internal sealed partial class YamlReader
     }
 
     /// <summary>Parses a file and returns its root node. Reports an error and returns null if the file is invalid.</summary>
-    public static YamlNode? Read(ReadOnlySpan<byte> bytes, MistakeList mistakes)
+    public static YamlNode? Read(ReadOnlySpan<byte> bytes, ConfigurationErrorList errors)
     {
         if (bytes.Length > FileBytesMax)
         {
-            mistakes.Add(new Mistake(mistakes.File, 0, 0, "", $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
+            errors.Add(new ConfigurationError(errors.File, 0, 0, "", $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
             return null;
         }
-        if (!TryDecode(bytes, mistakes, out var text)) return null;
-        if (!HasOnlyAllowedCharacters(text, mistakes)) return null;
+        if (!TryDecode(bytes, errors, out var text)) return null;
+        if (!HasOnlyAllowedCharacters(text, errors)) return null;
         if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');   // JSON may be indented with tabs; column numbers do not change
-        else if (!HasNoTabIndentation(text, mistakes)) return null;
+        else if (!HasNoTabIndentation(text, errors)) return null;
         else text = CommentIndentation().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // valid YAML that the parser cannot handle
-        var reader = new YamlReader(text, mistakes);
+        var reader = new YamlReader(text, errors);
         try
         {
             return reader.ReadStream();
         }
-        catch (YamlException broken)
+        catch (YamlException syntaxError)
         {
-            var what = broken.InnerException is YamlException inner ? inner : broken;
-            mistakes.Add(new Mistake(mistakes.File, (int)what.Start.Line, (int)what.Start.Column, "",
-                $"invalid YAML: {Printable.Text(PlacePrefix().Replace(what.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
+            var cause = syntaxError.InnerException is YamlException inner ? inner : syntaxError;
+            errors.Add(new ConfigurationError(errors.File, (int)cause.Start.Line, (int)cause.Start.Column, "",
+                $"invalid YAML: {Printable.Escape(LocationPrefix().Replace(cause.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
             return null;
         }
-        catch (Exception odd) when (odd is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and tags
+        catch (Exception parserError) when (parserError is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and tags
         {
             var last = reader._parser.Current?.End ?? Mark.Empty;
-            mistakes.Add(new Mistake(mistakes.File, (int)last.Line, (int)last.Column, "", "invalid YAML at or after this position. Check quotes, brackets and indentation here and below."));
+            errors.Add(new ConfigurationError(errors.File, (int)last.Line, (int)last.Column, "", "invalid YAML at or after this position. Check quotes, brackets and indentation here and below."));
             return null;
         }
     }
 
-    private static bool TryDecode(ReadOnlySpan<byte> bytes, MistakeList mistakes, out string text)
+    private static bool TryDecode(ReadOnlySpan<byte> bytes, ConfigurationErrorList errors, out string text)
     {
         if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];
         var invalid = System.Text.Unicode.Utf8.IsValid(bytes) ? -1 : FirstInvalid(bytes);
@@ -77,8 +77,8 @@ internal sealed partial class YamlReader
             return true;
         }
         var before = Encoding.UTF8.GetString(bytes[..invalid]);
-        var (line, column) = Place(before, before.Length);
-        mistakes.Add(new Mistake(mistakes.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not valid UTF-8. Save the file as UTF-8."));
+        var (line, column) = GetLineAndColumn(before, before.Length);
+        errors.Add(new ConfigurationError(errors.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not valid UTF-8. Save the file as UTF-8."));
         text = "";
         return false;
     }
@@ -90,30 +90,30 @@ internal sealed partial class YamlReader
         return position;
     }
 
-    private static bool HasOnlyAllowedCharacters(string text, MistakeList mistakes)
+    private static bool HasOnlyAllowedCharacters(string text, ConfigurationErrorList errors)
     {
         for (var i = 0; i < text.Length; i++)
         {
             var c = text[i];
             if (c is '\n' or '\r' or '\t' || !char.IsControl(c)) continue;
-            var (line, column) = Place(text, i);
-            mistakes.Add(new Mistake(mistakes.File, line, column, "", $"control character U+{(int)c:X4} is not allowed. Delete it."));
+            var (line, column) = GetLineAndColumn(text, i);
+            errors.Add(new ConfigurationError(errors.File, line, column, "", $"control character U+{(int)c:X4} is not allowed. Delete it."));
             return false;
         }
         return true;
     }
 
-    private static bool HasNoTabIndentation(string text, MistakeList mistakes)
+    private static bool HasNoTabIndentation(string text, ConfigurationErrorList errors)
     {
         foreach (Match tab in TabIndentation().Matches(text))
         {
-            var (line, column) = Place(text, tab.Index + tab.Length - 1);
-            mistakes.Add(new Mistake(mistakes.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
+            var (line, column) = GetLineAndColumn(text, tab.Index + tab.Length - 1);
+            errors.Add(new ConfigurationError(errors.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
         }
-        return mistakes.IsEmpty;
+        return errors.IsEmpty;
     }
 
-    private static (int Line, int Column) Place(string text, int index)
+    private static (int Line, int Column) GetLineAndColumn(string text, int index)
     {
         var before = text.AsSpan(0, index);
         return (before.Count('\n') + 1, index - before.LastIndexOf('\n'));
@@ -124,7 +124,7 @@ internal sealed partial class YamlReader
         _parser.Consume<StreamStart>();
         if (!_parser.Accept<DocumentStart>(out _))
         {
-            _mistakes.Add(new Mistake(_mistakes.File, 1, 1, "", "the file is empty. It needs at least cluster, key_file and nodes."));
+            _errors.Add(new ConfigurationError(_errors.File, 1, 1, "", "the file is empty. It needs at least cluster, key_file and nodes."));
             return null;
         }
         _parser.Consume<DocumentStart>();
@@ -133,7 +133,7 @@ internal sealed partial class YamlReader
         _parser.Consume<DocumentEnd>();
         if (_parser.Accept<DocumentStart>(out var second))
         {
-            _mistakes.Add(new Mistake(_mistakes.File, (int)second.Start.Line, (int)second.Start.Column, "", "a second YAML document starts here, but only one is allowed. Delete the line with ---."));
+            _errors.Add(new ConfigurationError(_errors.File, (int)second.Start.Line, (int)second.Start.Column, "", "a second YAML document starts here, but only one is allowed. Delete the line with ---."));
             return null;
         }
         return root;
@@ -143,13 +143,13 @@ internal sealed partial class YamlReader
     private YamlNode? ReadNode(int depth)
     {
         if (_parser.Accept<AnchorAlias>(out var alias))
-            return Refuse(alias, $"alias *{alias.Value} is not allowed in a configuration. Replace it with the value.");
-        var here = _parser.Consume<NodeEvent>();
-        if (!here.Anchor.IsEmpty) return Refuse(here, $"anchor &{here.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
-        if (!here.Tag.IsEmpty && !here.Tag.IsNonSpecific) return Refuse(here, $"tag {Printable.Text(here.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
-        if (depth > DepthMax) return Refuse(here, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
-        var (line, column) = ((int)here.Start.Line, (int)here.Start.Column);
-        return here switch
+            return Reject(alias, $"alias *{alias.Value} is not allowed in a configuration. Replace it with the value.");
+        var current = _parser.Consume<NodeEvent>();
+        if (!current.Anchor.IsEmpty) return Reject(current, $"anchor &{current.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
+        if (!current.Tag.IsEmpty && !current.Tag.IsNonSpecific) return Reject(current, $"tag {Printable.Escape(current.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
+        if (depth > DepthMax) return Reject(current, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
+        var (line, column) = ((int)current.Start.Line, (int)current.Start.Column);
+        return current switch
         {
             Scalar scalar => new YamlScalar(scalar.Value, scalar.Style is not (ScalarStyle.Plain or ScalarStyle.Any), line, column),
             SequenceStart => ReadList(line, column, depth),
@@ -157,9 +157,9 @@ internal sealed partial class YamlReader
         };
     }
 
-    private YamlNode? Refuse(ParsingEvent at, string text)
+    private YamlNode? Reject(ParsingEvent at, string text)
     {
-        _mistakes.Add(new Mistake(_mistakes.File, (int)at.Start.Line, (int)at.Start.Column, "", text));
+        _errors.Add(new ConfigurationError(_errors.File, (int)at.Start.Line, (int)at.Start.Column, "", text));
         return null;
     }
 
@@ -182,7 +182,7 @@ internal sealed partial class YamlReader
             if (ReadNode(depth + 1) is not { } key) return null;
             if (key is not YamlScalar name)
             {
-                _mistakes.Add(key, "", $"found {key.Kind} where a key is expected. Use a plain name as the key.");
+                _errors.Add(key, "", $"found {key.Kind} where a key is expected. Use a plain name as the key.");
                 return null;
             }
             if (ReadNode(depth + 1) is not { } value) return null;
@@ -198,5 +198,5 @@ internal sealed partial class YamlReader
     private static partial Regex CommentIndentation();
 
     [GeneratedRegex(@"^\(Line: .*?\) - \(Line: .*?\): |^\(Line: .*?\): |\.$")]
-    private static partial Regex PlacePrefix();
+    private static partial Regex LocationPrefix();
 }

@@ -11,59 +11,59 @@ internal sealed class CallMetrics(TimeProvider time)
     private static readonly object StartedKey = new();
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<(string Method, string Status), DurationHistogram> _ended = [];
+    private readonly SortedDictionary<(string Method, string Status), DurationHistogram> _completed = [];
     private readonly SortedDictionary<string, int> _active = new(StringComparer.Ordinal);
 
     /// <summary>Returns server options with hooks that record every call here, including rejected calls.</summary>
-    public GrpcServerOptions Measure(GrpcServerOptions options) => options with
+    public GrpcServerOptions Instrument(GrpcServerOptions options) => options with
     {
         Authorize = context =>
         {
-            Begin(context);
+            OnCallStarted(context);
             return options.Authorize?.Invoke(context);
         },
         Ended = (context, status) =>
         {
             options.Ended?.Invoke(context, status);
-            End(context, status);
+            OnCallEnded(context, status);
         },
     };
 
     /// <summary>Returns a snapshot of all call metrics.</summary>
-    public CallReading Read()
+    public CallMetricsSnapshot Read()
     {
         lock (_gate)
         {
-            return new CallReading(
-                [.. _ended.Select(static pair => (pair.Key.Method, pair.Key.Status, pair.Value.Read()))],
+            return new CallMetricsSnapshot(
+                [.. _completed.Select(static pair => (pair.Key.Method, pair.Key.Status, pair.Value.Read()))],
                 [.. _active.Select(static pair => (pair.Key, pair.Value))]);
         }
     }
 
-    private void Begin(ServerCallContext context)
+    private void OnCallStarted(ServerCallContext context)
     {
         context.UserState[StartedKey] = time.GetTimestamp();
-        var method = NameOf(context);
+        var method = GetMethodName(context);
         lock (_gate) _active[method] = _active.GetValueOrDefault(method) + 1;
     }
 
-    private void End(ServerCallContext context, Status status)
+    private void OnCallEnded(ServerCallContext context, Status status)
     {
-        var took = time.GetElapsedTime((long)context.UserState[StartedKey]);
-        var (method, word) = (NameOf(context), EnumWords.Of(status.StatusCode));
+        var elapsed = time.GetElapsedTime((long)context.UserState[StartedKey]);
+        var (method, statusName) = (GetMethodName(context), EnumNames.GetName(status.StatusCode));
         lock (_gate)
         {
             _active[method]--;
-            if (!_ended.TryGetValue((method, word), out var durations)) _ended[(method, word)] = durations = new DurationHistogram();
-            durations.Add(took);
+            if (!_completed.TryGetValue((method, statusName), out var durations)) _completed[(method, statusName)] = durations = new DurationHistogram();
+            durations.Add(elapsed);
         }
-        CallSpans.Write(context, took, status, time.GetUtcNow());
+        CallSpans.Write(context, elapsed, status, time.GetUtcNow());
     }
 
-    private static string NameOf(ServerCallContext context) => context.Method.TrimStart('/');
+    private static string GetMethodName(ServerCallContext context) => context.Method.TrimStart('/');
 }
 
 /// <summary>A snapshot of the gRPC call statistics in <see cref="CallMetrics"/>.</summary>
-/// <param name="Ended">Durations of completed calls, by method and status code.</param>
+/// <param name="Completed">Durations of completed calls, by method and status code.</param>
 /// <param name="Active">The number of calls in progress, by method.</param>
-internal sealed record CallReading(IReadOnlyList<(string Method, string Status, DurationCounts Durations)> Ended, IReadOnlyList<(string Method, int Count)> Active);
+internal sealed record CallMetricsSnapshot(IReadOnlyList<(string Method, string Status, DurationCounts Durations)> Completed, IReadOnlyList<(string Method, int Count)> Active);

@@ -17,10 +17,10 @@ internal static class CallSpans
 
     /// <summary>Emits the span of a completed call. Does nothing if no trace listener is registered.</summary>
     /// <param name="context">The completed call.</param>
-    /// <param name="took">The duration of the call.</param>
+    /// <param name="elapsed">The duration of the call.</param>
     /// <param name="status">The final gRPC status of the call.</param>
     /// <param name="now">The wall-clock time at which the call ended.</param>
-    public static void Write(ServerCallContext context, TimeSpan took, Status status, DateTimeOffset now)
+    public static void Write(ServerCallContext context, TimeSpan elapsed, Status status, DateTimeOffset now)
     {
         if (!Source.HasListeners()) return;
         var current = Activity.Current;
@@ -28,15 +28,15 @@ internal static class CallSpans
         try
         {
             var method = context.Method.TrimStart('/');
-            using var span = Source.CreateActivity(method, ActivityKind.Server, ParentOf(context.RequestHeaders));
+            using var span = Source.CreateActivity(method, ActivityKind.Server, ParseParentContext(context.RequestHeaders));
             if (span is null) return;
-            span.SetStartTime((now - took).UtcDateTime);
+            span.SetStartTime((now - elapsed).UtcDateTime);
             span.SetTag("rpc.system", "grpc");
             span.SetTag("rpc.service", method[..Math.Max(0, method.LastIndexOf('/'))]);
             span.SetTag("rpc.method", method[(method.LastIndexOf('/') + 1)..]);
             span.SetTag("rpc.grpc.status_code", (int)status.StatusCode);
             span.Start();
-            if (IsOurs(status.StatusCode)) span.SetStatus(ActivityStatusCode.Error, status.Detail);
+            if (IsServerError(status.StatusCode)) span.SetStatus(ActivityStatusCode.Error, status.Detail);
             span.SetEndTime(now.UtcDateTime);
         }
         finally
@@ -46,9 +46,9 @@ internal static class CallSpans
     }
 
     // Follows the OpenTelemetry convention for servers: a status that the caller caused or requested is not a server error.
-    private static bool IsOurs(StatusCode status) =>
+    private static bool IsServerError(StatusCode status) =>
         status is StatusCode.Unknown or StatusCode.DeadlineExceeded or StatusCode.Unimplemented or StatusCode.Internal or StatusCode.Unavailable or StatusCode.DataLoss;
 
-    private static ActivityContext ParentOf(Metadata headers) =>
+    private static ActivityContext ParseParentContext(Metadata headers) =>
         ActivityContext.TryParse(headers.GetValue(ParentHeader), headers.GetValue(ParentStateHeader), isRemote: true, out var parent) ? parent : default;
 }

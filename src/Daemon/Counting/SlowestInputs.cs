@@ -6,30 +6,30 @@ namespace Membership.Daemon.Counting;
 /// <remarks>Use only on the ring thread.</remarks>
 internal sealed class SlowestInputs
 {
-    private static readonly TimeSpan Turn = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WindowLength = TimeSpan.FromMinutes(1);
 
-    private Dictionary<string, TimeSpan> _before = [];
-    private Dictionary<string, TimeSpan> _now = [];
-    private Instant _since;
+    private Dictionary<string, TimeSpan> _previousWindow = [];
+    private Dictionary<string, TimeSpan> _currentWindow = [];
+    private Instant _windowStart;
 
     /// <summary>Records the CPU time that one input of the given kind took.</summary>
-    public void Add(string input, TimeSpan processor, Instant now)
+    public void Add(string input, TimeSpan cpuTime, Instant now)
     {
-        TurnOver(now);
-        if (processor > _now.GetValueOrDefault(input)) _now[input] = processor;
+        RotateWindows(now);
+        if (cpuTime > _currentWindow.GetValueOrDefault(input)) _currentWindow[input] = cpuTime;
     }
 
     /// <summary>Returns a snapshot for other threads, sorted by input name.</summary>
     public IReadOnlyList<(string Input, TimeSpan Processor)> Read(Instant now)
     {
-        TurnOver(now);
-        return [.. _now.Concat(_before).GroupBy(static each => each.Key, StringComparer.Ordinal).Select(static all => (all.Key, all.Max(static each => each.Value))).OrderBy(static each => each.Key, StringComparer.Ordinal)];
+        RotateWindows(now);
+        return [.. _currentWindow.Concat(_previousWindow).GroupBy(static each => each.Key, StringComparer.Ordinal).Select(static all => (all.Key, all.Max(static each => each.Value))).OrderBy(static each => each.Key, StringComparer.Ordinal)];
     }
 
-    private void TurnOver(Instant now)
+    private void RotateWindows(Instant now)
     {
-        if (now - _since < Turn) return;
-        _before = now - _since < 2 * Turn ? _now : [];
-        (_now, _since) = ([], now);
+        if (now - _windowStart < WindowLength) return;
+        _previousWindow = now - _windowStart < 2 * WindowLength ? _currentWindow : [];
+        (_currentWindow, _windowStart) = ([], now);
     }
 }

@@ -9,17 +9,17 @@ namespace Membership.Daemon.Fencing;
 /// <param name="node">The local node.</param>
 /// <param name="feed">Provides the resource and fencing state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
-internal sealed class FencingAbility(NodeHere node, ResourceFeed feed, ResourceOperations operations) : IAbility
+internal sealed class FencingAbility(DaemonContext node, ResourceFeed feed, ResourceOperations operations) : IDaemonModule
 {
-    private readonly FencingHistory _history = new(node.StateDirectory, node.Current.NameOrNumberOf, node.Sentences.WithNames, node.Counters.DiskError, TimeProvider.System);
+    private readonly FencingHistory _history = new(node.StateDirectory, node.Current.GetDisplayName, node.QuorumFormatter.WithNames, node.Counters.RecordDiskError, TimeProvider.System);
 
-    public void Serve(IEndpointRouteBuilder services)
+    public void MapServices(IEndpointRouteBuilder services)
     {
-        _history.Read();
-        var machines = new ProtoMachines(node.Current, node.Sentences, node.Verdicts, feed.Power.SinceAnswer);
-        services.MapGrpcService(new FencingApi(node.Id, operations, node.Current, feed.States, node.Verdicts, machines, new DeviceTest(node.Host, feed.Power), _history, TimeProvider.System));
+        _history.Load();
+        var machines = new FencingStateMapper(node.Current, node.QuorumFormatter, node.QuorumHistory, feed.Fencing.GetTimeSinceResponse);
+        services.MapGrpcService(new FencingApi(node.Id, operations, node.Current, feed.States, node.QuorumHistory, machines, new FenceDeviceTester(node.Host, feed.Fencing), _history, TimeProvider.System));
     }
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [_history.RunAsync(feed.States, cancellationToken), new LockWaitWatch(node.Host, node.Id, node.Current, TimeProvider.System).RunAsync(cancellationToken)];
+        [_history.RunAsync(feed.States, cancellationToken), new LockWaitMonitor(node.Host, node.Id, node.Current, TimeProvider.System).RunAsync(cancellationToken)];
 }

@@ -15,13 +15,13 @@ namespace Membership.Daemon.Fencing;
 /// <param name="operations">Submits operator commands through the ring.</param>
 /// <param name="configuration">The active configuration, which lists the nodes and their fence devices.</param>
 /// <param name="states">Signals changes of the resource and fencing state.</param>
-/// <param name="verdicts">Provides the quorum state, including the cluster protocol version.</param>
+/// <param name="quorumStates">Provides the quorum state, including the cluster protocol version.</param>
 /// <param name="machines">Converts the fencing state to protobuf messages.</param>
-/// <param name="test">Tests fence devices.</param>
+/// <param name="deviceTester">Tests fence devices.</param>
 /// <param name="history">The record of past fencing operations.</param>
 /// <param name="time">The clock that measures the response time of fence devices.</param>
 internal sealed class FencingApi(
-    NodeId self, ResourceOperations operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory verdicts, ProtoMachines machines, DeviceTest test, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
+    NodeId self, ResourceOperations operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory quorumStates, FencingStateMapper machines, FenceDeviceTester deviceTester, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -29,11 +29,11 @@ internal sealed class FencingApi(
     /// <summary>The maximum number of concurrent device tests. Some fence devices accept only one session at a time.</summary>
     public const int TestsMax = 16;
 
-    private readonly StreamGate _watches = new(WatchesMax, "the fencing state is being watched by");
-    private readonly StreamGate _tests = new(TestsMax, "fence devices are being tested by");
+    private readonly StreamLimiter _watches = new(WatchesMax, "the fencing state is being watched by");
+    private readonly StreamLimiter _tests = new(TestsMax, "fence devices are being tested by");
 
     public override Task<Proto.GetMachinesResponse> GetMachines(Proto.GetMachinesRequest request, ServerCallContext context) =>
-        Task.FromResult(new Proto.GetMachinesResponse { Table = machines.Of(operations.Current) });
+        Task.FromResult(new Proto.GetMachinesResponse { Table = machines.ToProto(operations.Current) });
 
     public override async Task WatchMachines(Proto.WatchMachinesRequest request, IServerStreamWriter<Proto.WatchMachinesResponse> responseStream, ServerCallContext context)
     {
@@ -41,45 +41,45 @@ internal sealed class FencingApi(
         while (true)
         {
             var known = operations.Current;
-            await responseStream.WriteAsync(new Proto.WatchMachinesResponse { Table = machines.Of(known) }, context.CancellationToken);
+            await responseStream.WriteAsync(new Proto.WatchMachinesResponse { Table = machines.ToProto(known) }, context.CancellationToken);
             await states.WaitAsync(known.Revision, context.CancellationToken);
         }
     }
 
     public override async Task<Proto.TestMachineResponse> TestMachine(Proto.TestMachineRequest request, ServerCallContext context)
     {
-        var machine = Find(request.Node);
-        if (machine.Fence.Count == 0) throw NoDevice(machine);
+        var machine = FindNode(request.Node);
+        if (machine.Fence.Count == 0) throw CreateNoDeviceError(machine);
         using var open = _tests.Enter();
-        var began = time.GetTimestamp();
-        var report = await test.RunAsync(machine, context.CancellationToken);
+        var startedAt = time.GetTimestamp();
+        var report = await deviceTester.RunAsync(machine, context.CancellationToken);
         return new Proto.TestMachineResponse
         {
             Answer = report.Answer switch { PowerAnswer.On => Proto.PowerAnswer.On, PowerAnswer.Off => Proto.PowerAnswer.Off, _ => Proto.PowerAnswer.Unknown },
             Reason = report.Reason,
-            Silent = report.Silent ?? "",
-            TookMs = (long)time.GetElapsedTime(began).TotalMilliseconds,
+            Silent = report.UnresponsiveDevices ?? "",
+            TookMs = (long)time.GetElapsedTime(startedAt).TotalMilliseconds,
         };
     }
 
     public override async Task<Proto.SwitchMachineResponse> SwitchMachine(Proto.SwitchMachineRequest request, ServerCallContext context)
     {
-        var machine = Find(request.Node);
+        var machine = FindNode(request.Node);
         if (machine.Id == self && !request.On)
             throw RichError.Of(StatusCode.FailedPrecondition, "OWN_MACHINE", $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.").ToException();
-        if (verdicts.Current?.State is { IsQuorate: true, RulesNumber: < PowerPlan.FirstRules })
+        if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < PowerPlan.FirstRules })
             throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.").ToException();
         if (operations.Current.State is { IsPrimary: true } state && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
-            throw machine.Fence.Count == 0 ? NoDevice(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
-        var after = await operations.SayAsync(new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
-        return new Proto.SwitchMachineResponse { Table = machines.Of(after) };
+            throw machine.Fence.Count == 0 ? CreateNoDeviceError(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
+        var after = await operations.SubmitAsync(new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
+        return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 
     public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
-        Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Events.Reverse().Select(static shot => shot.ToProto()) } });
+        Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Events.Reverse().Select(static record => record.ToProto()) } });
 
-    private NodeConfiguration Find(uint number) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, number))!;   // not null: FindNode throws for an unknown node
+    private NodeConfiguration FindNode(uint nodeId) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, nodeId))!;   // not null: FindNode throws for an unknown node
 
-    private static RpcException NoDevice(NodeConfiguration machine) =>
+    private static RpcException CreateNoDeviceError(NodeConfiguration machine) =>
         RichError.Of(StatusCode.FailedPrecondition, "NO_DEVICE", $"no fence device is configured for {machine.Name}. Add `fence` to that node in the configuration file.").ToException();
 }

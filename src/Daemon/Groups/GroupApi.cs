@@ -15,7 +15,7 @@ namespace Membership.Daemon.Groups;
 /// <summary>Implements GroupService (proto/membership/v1/group.proto): sessions for members of closed process groups, and listing and watching for non-members.</summary>
 /// <remarks>Streams end with UNAVAILABLE when the daemon stops. A session ends on its own, after it has written its last receipt.</remarks>
 [BindServiceMethod(typeof(GroupApiBinding), nameof(GroupApiBinding.BindService))]
-internal sealed class GroupApi(GroupServices services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IAbility
+internal sealed class GroupApi(GroupServices services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of concurrent group sessions.</summary>
     public const int SessionsMax = 1024;
@@ -24,88 +24,88 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     public const int WatchesMax = 256;
 
     /// <summary>The time that a slow client gets to read the reason for its disconnection before its stream is aborted.</summary>
-    private static readonly TimeSpan CutGrace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DisconnectGracePeriod = TimeSpan.FromSeconds(5);
 
-    private readonly StreamGate _sessions = new(SessionsMax, "groups are used by");
-    private readonly StreamGate _watches = new(WatchesMax, "groups are watched by");
-    private readonly ClientTable _table = new();
-    private readonly KeptGroups _kept = new(services.Hub, services.Time);
+    private readonly StreamLimiter _sessions = new(SessionsMax, "groups are used by");
+    private readonly StreamLimiter _watches = new(WatchesMax, "groups are watched by");
+    private readonly GroupClientRegistry _clientRegistry = new();
+    private readonly RetainedGroups _retainedGroups = new(services.Router, services.Time);
 
     /// <summary>The number of open group sessions.</summary>
     public int SessionCount => _sessions.Count;
 
-    void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [WatchStallsAsync(cancellationToken)];
+    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [MonitorClientsAsync(cancellationToken)];
 
-    Task IAbility.EndCallsAsync() => SessionsEndAsync();
+    Task IDaemonModule.DrainCallsAsync() => DrainSessionsAsync();
 
-    int IAbility.CallsLeft => SessionCount;
+    int IDaemonModule.OpenCallCount => SessionCount;
 
     /// <summary>The number of open group watches.</summary>
     public int WatchCount => _watches.Count;
 
     /// <summary>True while events of at least one group are still recorded for a disconnected client.</summary>
-    public bool KeepsGroups => _kept.Any;
+    public bool HasRetainedGroups => _retainedGroups.Any;
 
     /// <summary>Statistics about group sessions and watches, for telemetry.</summary>
-    public ClientsNow Clients => new(SessionCount + WatchCount, _table.UnreadBytes, _sessions.Gone + _watches.Gone, _sessions.Cut + _watches.Cut, services.Cuts.Since);
+    public ClientStreamStats Clients => new(SessionCount + WatchCount, _clientRegistry.UnreadBytes, _sessions.ClosedCount + _watches.ClosedCount, _sessions.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, services.SlowClients.SinceLastDisconnect);
 
     /// <summary>Rejects new sessions and completes when all open sessions have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
-    public Task SessionsEndAsync() => _sessions.CloseAsync(ApiErrors.LeavingSentence);
+    public Task DrainSessionsAsync() => _sessions.CloseAsync(ApiErrors.LeavingMessage);
 
     /// <summary>Disconnects clients that stop reading, and stops recording groups for clients that do not reconnect in time. Runs until cancelled.</summary>
-    public Task WatchStallsAsync(CancellationToken cancellationToken) => Task.WhenAll(_table.WatchStallsAsync(services.Time, cancellationToken), ReleaseKeptAsync(cancellationToken));
+    public Task MonitorClientsAsync(CancellationToken cancellationToken) => Task.WhenAll(_clientRegistry.MonitorStallsAsync(services.Time, cancellationToken), ExpireRetainedGroupsAsync(cancellationToken));
 
     /// <summary>Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="SessionRequest"/> and <see cref="GroupEncoder"/>).</summary>
     public async Task Session(IAsyncStreamReader<SessionRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         using var open = _sessions.Enter();
-        using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using var session = new GroupSession(services, _table.NextId(), context.GetUnixPeer());
-        using var listed = _table.Add(session);
-        using var paced = services.Log.Pace.Add(session.Place);
-        var writing = session.WriteAllAsync(responseStream, ends.Token);
-        var reading = session.ReadAllAsync(requestStream, ends.Token, leaving);
+        using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var session = new GroupSession(services, _clientRegistry.NextSessionId(), context.GetUnixPeer());
+        using var registration = _clientRegistry.Add(session);
+        using var backpressureRegistration = services.Log.Backpressure.Add(session.Cursor);
+        var writing = session.WriteAllAsync(responseStream, callCancellation.Token);
+        var reading = session.ReadAllAsync(requestStream, callCancellation.Token, leaving);
         IReadOnlyList<string> groups = [];
         try
         {
-            await Task.WhenAny(writing, session.Cut);
+            await Task.WhenAny(writing, session.Disconnected);
         }
         finally
         {
             groups = await LeaveAllAsync(session);
         }
-        var cutReason = session.CutReason;   // A later disconnect is irrelevant: the session has left its groups.
-        if (cutReason is not null)
+        var disconnectReason = session.DisconnectReason;   // A later disconnect is irrelevant: the session has left its groups.
+        if (disconnectReason is not null)
         {
-            var then = $"The client must open a new session and rejoin. For {KeptGroups.KeepFor.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
-            services.Cuts.Add(open, Caller.Of(context).Identity, $"its session {Printable.Value(session.Name)} ({ClientCuts.Name(groups)})", cutReason, then);
-            await Task.WhenAny(writing, Task.Delay(CutGrace, services.Time, ends.Token));
+            var nextStep = $"The client must open a new session and rejoin. For {RetainedGroups.RetentionPeriod.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
+            services.SlowClients.RecordDisconnect(open, Caller.From(context).Identity, $"its session {Printable.Quote(session.Name)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
+            await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         }
-        var isCutShort = !writing.IsCompleted;
-        await ends.CancelAsync();
+        var isWriteAborted = !writing.IsCompleted;
+        await callCancellation.CancelAsync();
         await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (isCutShort || cutReason is not null) await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (cutReason is not null) Task.WhenAll(writing, reading).LogOnFailure("a group session that was disconnected");
-        if (cutReason is null) await Task.WhenAll(writing, reading);
-        else if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{cutReason} {GroupResumption.SessionGoesOnWithoutCut}").ToException();
+        if (isWriteAborted || disconnectReason is not null) await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (disconnectReason is not null) Task.WhenAll(writing, reading).LogOnFailure("a group session that was disconnected");
+        if (disconnectReason is null) await Task.WhenAll(writing, reading);
+        else if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{disconnectReason} {GroupResumption.SessionRecoveryTextWithoutPosition}").ToException();
     }
 
     /// <inheritdoc/>
     public override async Task<Proto.ListGroupsResponse> ListGroups(Proto.ListGroupsRequest request, ServerCallContext context)
     {
-        var page = new GroupPage(request);
-        return await services.Host.QueryAsync(ring => page.Of(ring.Node.Groups.Groups, ring.Node.Groups.MembersOf), context.CancellationToken).OrStopped();
+        var page = new GroupListPage(request);
+        return await services.Host.QueryAsync(ring => page.Build(ring.Node.Groups.Groups, ring.Node.Groups.MembersOf), context.CancellationToken).WithStoppedAsRpcError();
     }
 
     /// <inheritdoc/>
     public override async Task<Proto.GetGroupResponse> GetGroup(Proto.GetGroupRequest request, ServerCallContext context)
     {
-        var (members, view) = await services.Host.QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken).OrStopped();
+        var (members, view) = await services.Host.QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken).WithStoppedAsRpcError();
         if (members.Count == 0)
-            throw RichError.Of(StatusCode.NotFound, "GROUP_NOT_FOUND", $"group {Printable.Value(request.Group)} has no members. List the existing groups with: mbr group list.").ToException();
-        var response = new Proto.GetGroupResponse { Group = GroupPage.Describe(request.Group, members, withMembers: true) };
+            throw RichError.Of(StatusCode.NotFound, "GROUP_NOT_FOUND", $"group {Printable.Quote(request.Group)} has no members. List the existing groups with: mbr group list.").ToException();
+        var response = new Proto.GetGroupResponse { Group = GroupListPage.ToProto(request.Group, members, withMembers: true) };
         if (view is not null) response.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         return response;
     }
@@ -113,65 +113,65 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     /// <summary>Handles the WatchGroup RPC with pre-serialized responses.</summary>
     public async Task WatchGroup(Proto.WatchGroupRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
-        if (GroupName.Check(request.Group) is { } why) throw ApiErrors.Invalid(GroupRefusal.BadName, why);
+        if (GroupName.Check(request.Group) is { } error) throw ApiErrors.Invalid(GroupRejection.BadName, error);
         using var open = _watches.Enter();
-        using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var watch = new GroupWatch(services, request);
-        using var listed = _table.Add(watch);
-        using var paced = services.Log.Pace.Add(watch.Place);
-        await watch.BeginAsync();
-        var writing = watch.WriteAllAsync(responseStream, ends.Token);
+        using var registration = _clientRegistry.Add(watch);
+        using var backpressureRegistration = services.Log.Backpressure.Add(watch.Cursor);
+        await watch.RegisterAsync();
+        var writing = watch.WriteAllAsync(responseStream, callCancellation.Token);
         try
         {
-            await Task.WhenAny(writing, watch.Cut);
+            await Task.WhenAny(writing, watch.Disconnected);
         }
         finally
         {
-            await OnRingThreadAsync(loop =>
+            await RunOnRingThreadAsync(loop =>
             {
-                _kept.Keep(loop, request.Group);   // Keep recording, so that a client that lost its connection can resume too.
-                watch.End(loop);
+                _retainedGroups.Retain(loop, request.Group);   // Keep recording, so that a client that lost its connection can resume too.
+                watch.Unregister(loop);
             });
         }
-        if (watch.CutReason is not { } cutReason)
+        if (watch.DisconnectReason is not { } disconnectReason)
         {
             await writing;
             return;
         }
-        services.Cuts.Add(open, Caller.Of(context).Identity, $"its watch of group {Printable.Text(request.Group)}", cutReason, $"For {KeptGroups.KeepFor.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
-        await Task.WhenAny(writing, Task.Delay(CutGrace, services.Time, ends.Token));
-        var isCutShort = !writing.IsCompleted;
-        await ends.CancelAsync();
+        services.SlowClients.RecordDisconnect(open, Caller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason, $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
+        await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
+        var isWriteAborted = !writing.IsCompleted;
+        await callCancellation.CancelAsync();
         await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         writing.LogOnFailure("a group watch that was disconnected");
-        if (isCutShort) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{cutReason} Restart the watch after the position of the last event received.").ToException();
+        if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{disconnectReason} Restart the watch after the position of the last event received.").ToException();
     }
 
     // Removes the session from all groups. Returns the groups that it had joined or had asked to join.
     private async Task<IReadOnlyList<string>> LeaveAllAsync(GroupSession session)
     {
         IReadOnlyList<string> groups = [];
-        await OnRingThreadAsync(loop =>
+        await RunOnRingThreadAsync(loop =>
         {
-            groups = services.Hub.GroupsOf(session.Id);
-            if (session.CutReason is not null)
+            groups = services.Router.GetGroups(session.Id);
+            if (session.DisconnectReason is not null)
             {
-                foreach (var group in groups.TakeLast(KeptGroups.Max)) _kept.Keep(loop, group);
+                foreach (var group in groups.TakeLast(RetainedGroups.Max)) _retainedGroups.Retain(loop, group);
             }
-            services.Hub.EndSession(session.Id);
+            services.Router.EndSession(session.Id);
             loop.Node.EndSession(loop.Now, session.Id, loop);
         });
         return groups;
     }
 
-    private async Task ReleaseKeptAsync(CancellationToken cancellationToken)
+    private async Task ExpireRetainedGroupsAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(KeptGroups.ReleasePace, services.Time);
+        using var timer = new PeriodicTimer(RetainedGroups.ExpiryCheckInterval, services.Time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                if (_kept.Any) await OnRingThreadAsync(_kept.ReleaseDue);
+                if (_retainedGroups.Any) await RunOnRingThreadAsync(_retainedGroups.ReleaseExpired);
             }
         }
         catch (OperationCanceledException)
@@ -181,11 +181,11 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     }
 
     // Runs the action on the ring thread even if the RPC that needs it has been cancelled.
-    private async Task OnRingThreadAsync(Action<RingLoop> act)
+    private async Task RunOnRingThreadAsync(Action<RingLoop> action)
     {
         try
         {
-            await services.Host.ActAsync(act, CancellationToken.None);
+            await services.Host.InvokeAsync(action, CancellationToken.None);
         }
         catch (RingStoppedException)
         {
@@ -215,7 +215,7 @@ internal static class GroupApiBinding
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.WatchGroupRequest, Proto.WatchGroupResponse> watch)
-                Inner.AddMethod(Encoded(watch), service is null ? null : new ServerStreamingServerMethod<Proto.WatchGroupRequest, EncodedResponse>(service.WatchGroup));
+                Inner.AddMethod(WithEncodedResponses(watch), service is null ? null : new ServerStreamingServerMethod<Proto.WatchGroupRequest, EncodedResponse>(service.WatchGroup));
             else base.AddMethod(method, handler);
         }
     }

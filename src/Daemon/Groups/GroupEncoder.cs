@@ -20,10 +20,10 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     private const int RunBytesMax = 2048;
 
     /// <summary>The maximum size of the protobuf tag and length that precede each additional payload in a run.</summary>
-    private const int FollowingBytesMax = 3;
+    private const int RunItemOverheadBytes = 3;
 
     private readonly List<byte[]> _hashes = [];
-    private int _era;
+    private int _ringContextNumber;
     private byte[] _ring = [];
     private (ushort Node, uint Pid, uint Session) _sender;
     private byte[] _senderBytes = [];
@@ -35,7 +35,7 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     public bool WritesRuns { get; set; }
 
     /// <summary>Writes the daemon's incarnation id into a watch response. The field does not count as an event.</summary>
-    public void Boot(ulong boot) => Boot(Proto.WatchGroupResponse.BootFieldNumber, boot);
+    public void WriteIncarnationId(ulong incarnationId) => WriteIncarnationId(Proto.WatchGroupResponse.BootFieldNumber, incarnationId);
 
     /// <inheritdoc/>
     public override void Clear()
@@ -50,134 +50,134 @@ internal sealed class GroupEncoder(GroupLog log, bool hashesOnly) : ResponseEnco
     {
         foreach (var hash in _hashes)
         {
-            Ensure(HeaderBytesMax);
-            Bytes(Proto.WatchGroupResponse.Sha256FieldNumber, hash);
+            EnsureCapacity(HeaderBytesMax);
+            WriteBytes(Proto.WatchGroupResponse.Sha256FieldNumber, hash);
         }
     }
 
     /// <summary>Adds the event that the reader just returned. Returns false and leaves the event unconsumed if its record, payload or ring id has been overwritten.</summary>
     public bool TryAdd(GroupReader reader, in GroupRecord record, long offset, Subscription subscription)
     {
-        var isAdded = log.TryPayload(offset, record.Prefix, out var payload)
-            && (record.IsMessage ? TryMessage(reader, record, offset, subscription, payload) : TryMembership(record, offset, subscription, payload));
-        if (!isAdded) reader.Overtaken(offset);
+        var isAdded = log.TryGetPayload(offset, record.Prefix, out var payload)
+            && (record.IsMessage ? TryAddMessage(reader, record, offset, subscription, payload) : TryAddMembership(record, offset, subscription, payload));
+        if (!isAdded) reader.MarkOverrun(offset);
         return isAdded;
     }
 
     /// <summary>Adds as many available receipts as fit into the response. Returns false if it added none.</summary>
     public bool AddReceipts(ReceiptWindow window)
     {
-        (Opened Event, Opened Receipts)? begun = null;
-        while (Length < ResponseBytes && window.TryTake(out var outcome))
+        (OpenMessage Event, OpenMessage Receipts)? opened = null;
+        while (Length < FullResponseBytes && window.TryDequeue(out var outcome))
         {
-            if (outcome.IsSilent && outcome.Failure is null) continue;
-            if (begun is null)
+            if (outcome.ReceiptOnFailureOnly && outcome.Failure is null) continue;
+            if (opened is null)
             {
-                Ensure(HeaderBytesMax);
+                EnsureCapacity(HeaderBytesMax);
                 CountEvent();
-                begun = (Open(Proto.GroupResponse.EventsFieldNumber, 0), Open(Proto.GroupEvent.ReceiptsFieldNumber, 0));
+                opened = (BeginMessage(Proto.GroupResponse.EventsFieldNumber, 0), BeginMessage(Proto.GroupEvent.ReceiptsFieldNumber, 0));
             }
-            Receipt(Proto.SendReceipts.ReceiptsFieldNumber, outcome, WritesRuns ? window.TakeFollowing(outcome) : 0);
+            WriteReceipt(Proto.SendReceipts.ReceiptsFieldNumber, outcome, WritesRuns ? window.DequeueRun(outcome) : 0);
         }
-        window.Release();
-        if (begun is not var (happened, receipts)) return false;
-        Close(receipts);
-        Close(happened);
+        window.ReleaseDequeued();
+        if (opened is not var (groupEvent, receipts)) return false;
+        EndMessage(receipts);
+        EndMessage(groupEvent);
         return true;
     }
 
     /// <summary>Adds an event that is not part of the total order, such as a reply, a rejection or the final disconnect event.</summary>
-    public void Add(Proto.GroupEvent happened)
+    public void Add(Proto.GroupEvent groupEvent)
     {
-        var size = happened.CalculateSize();
-        Ensure(size + HeaderBytesMax);
+        var size = groupEvent.CalculateSize();
+        EnsureCapacity(size + HeaderBytesMax);
         CountEvent();
-        Message(Proto.GroupResponse.EventsFieldNumber, happened, size);
+        WriteMessage(Proto.GroupResponse.EventsFieldNumber, groupEvent, size);
     }
 
-    private bool TryMessage(GroupReader reader, in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
+    private bool TryAddMessage(GroupReader reader, in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
     {
-        if (log.EraOf(record.Era) is not { } era) return false;
-        var tellRing = record.Era != _era && !era.RingText.AsSpan().SequenceEqual(_ring);
+        if (log.FindRingContext(record.RingContextNumber) is not { } ringContext) return false;
+        var includeRingId = record.RingContextNumber != _ringContextNumber && !ringContext.RingText.AsSpan().SequenceEqual(_ring);
         var size = record.Prefix.Size;
-        var (before, atLeast) = (Length, hashesOnly ? 0 : size);
-        var happened = Begin(record, atLeast);
-        var message = Open(Proto.GroupEvent.MessageFieldNumber, atLeast);
-        Number(Proto.GroupMessage.HandleFieldNumber, subscription.Handle);
-        Bytes(Proto.GroupMessage.SenderFieldNumber, Sender(record));
-        Number(Proto.GroupMessage.CounterFieldNumber, record.Counter);
-        Number(Proto.GroupMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
+        var (startLength, minLength) = (Length, hashesOnly ? 0 : size);
+        var groupEvent = BeginEvent(record, minLength);
+        var message = BeginMessage(Proto.GroupEvent.MessageFieldNumber, minLength);
+        WriteVarint(Proto.GroupMessage.HandleFieldNumber, subscription.Handle);
+        WriteBytes(Proto.GroupMessage.SenderFieldNumber, SerializeSender(record));
+        WriteVarint(Proto.GroupMessage.CounterFieldNumber, record.Counter);
+        WriteVarint(Proto.GroupMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
         var hash = hashesOnly ? SHA256.HashData(payload)[..HashBytes] : null;
-        if (!hashesOnly && size > 0) Bytes(Proto.GroupMessage.PayloadFieldNumber, payload);
-        if (!log.IsIntact(offset, record.Prefix)) return TakeBack(before);
+        if (!hashesOnly && size > 0) WriteBytes(Proto.GroupMessage.PayloadFieldNumber, payload);
+        if (!log.IsIntact(offset, record.Prefix)) return RollBack(startLength);
         if (hash is not null) _hashes.Add(hash);
-        if (tellRing) Bytes(Proto.GroupMessage.RingIdFieldNumber, era.RingText);
-        Number(Proto.GroupMessage.SeqFieldNumber, record.Seq);
-        Number(Proto.GroupMessage.IndexFieldNumber, (uint)record.Index);
-        Number(Proto.GroupMessage.SizeFieldNumber, (uint)size);
-        Number(Proto.GroupMessage.ViewNumberFieldNumber, era.ViewNumber);
-        if (WritesRuns && size < RunBytesMax / 2) AddFollowing(reader, record);
-        Close(message);
-        EventBytes += Close(happened);
-        (_era, _ring) = (record.Era, era.RingText);
+        if (includeRingId) WriteBytes(Proto.GroupMessage.RingIdFieldNumber, ringContext.RingText);
+        WriteVarint(Proto.GroupMessage.SeqFieldNumber, record.Seq);
+        WriteVarint(Proto.GroupMessage.IndexFieldNumber, (uint)record.Index);
+        WriteVarint(Proto.GroupMessage.SizeFieldNumber, (uint)size);
+        WriteVarint(Proto.GroupMessage.ViewNumberFieldNumber, ringContext.ViewNumber);
+        if (WritesRuns && size < RunBytesMax / 2) AppendRun(reader, record);
+        EndMessage(message);
+        EventBytes += EndMessage(groupEvent);
+        (_ringContextNumber, _ring) = (record.RingContextNumber, ringContext.RingText);
         return true;
     }
 
     // Appends the following messages of the same run. Stops at an overwritten record, which the reader detects on its next read.
-    private void AddFollowing(GroupReader reader, in GroupRecord first)
+    private void AppendRun(GroupReader reader, in GroupRecord first)
     {
-        var room = RunBytesMax - first.Prefix.Size;
-        for (var count = 1; reader.Follows(first, count, out var next, out var offset); count++)
+        var remainingBytes = RunBytesMax - first.Prefix.Size;
+        for (var count = 1; reader.TryPeekRunMessage(first, count, out var next, out var offset); count++)
         {
-            room -= FollowingBytesMax + next.Size;
-            if (room < 0 || !log.TryPayload(offset, next, out var payload)) return;
-            Ensure(next.Size + HeaderBytesMax);
-            var before = Length;
-            Bytes(Proto.GroupMessage.FollowingFieldNumber, payload);
+            remainingBytes -= RunItemOverheadBytes + next.Size;
+            if (remainingBytes < 0 || !log.TryGetPayload(offset, next, out var payload)) return;
+            EnsureCapacity(next.Size + HeaderBytesMax);
+            var startLength = Length;
+            WriteBytes(Proto.GroupMessage.FollowingFieldNumber, payload);
             if (!log.IsIntact(offset, next))
             {
-                TakeBackFields(before);
+                RollBackFields(startLength);
                 return;
             }
-            reader.Take(next, offset);
+            reader.Consume(next, offset);
         }
     }
 
     // The log record already holds the serialized GroupMembership fields that come after handle and group.
-    private bool TryMembership(in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
+    private bool TryAddMembership(in GroupRecord record, long offset, Subscription subscription, ReadOnlySpan<byte> payload)
     {
-        var name = subscription.IsNamed ? [] : Encoding.UTF8.GetBytes(subscription.Name);
-        var (before, atLeast) = (Length, payload.Length + name.Length);
-        var happened = Begin(record, atLeast);
-        var membership = Open(Proto.GroupEvent.MembershipFieldNumber, atLeast);
-        Number(Proto.GroupMembership.HandleFieldNumber, subscription.Handle);
-        if (name.Length > 0) Bytes(Proto.GroupMembership.GroupFieldNumber, name);
-        payload.CopyTo(Take(payload.Length));
-        if (!log.IsIntact(offset, record.Prefix)) return TakeBack(before);
-        Close(membership);
-        EventBytes += Close(happened);
-        subscription.IsNamed = true;
+        var name = subscription.IsGroupNameSent ? [] : Encoding.UTF8.GetBytes(subscription.Name);
+        var (startLength, minLength) = (Length, payload.Length + name.Length);
+        var groupEvent = BeginEvent(record, minLength);
+        var membership = BeginMessage(Proto.GroupEvent.MembershipFieldNumber, minLength);
+        WriteVarint(Proto.GroupMembership.HandleFieldNumber, subscription.Handle);
+        if (name.Length > 0) WriteBytes(Proto.GroupMembership.GroupFieldNumber, name);
+        payload.CopyTo(AppendSpan(payload.Length));
+        if (!log.IsIntact(offset, record.Prefix)) return RollBack(startLength);
+        EndMessage(membership);
+        EventBytes += EndMessage(groupEvent);
+        subscription.IsGroupNameSent = true;
         return true;
     }
 
-    private Opened Begin(in GroupRecord record, int atLeast)
+    private OpenMessage BeginEvent(in GroupRecord record, int minLength)
     {
-        Ensure(atLeast + HeaderBytesMax);
+        EnsureCapacity(minLength + HeaderBytesMax);
         CountEvent();
-        var happened = Open(Proto.GroupResponse.EventsFieldNumber, atLeast);
-        Number(Proto.GroupEvent.PositionFieldNumber, (ulong)record.Prefix.Position);
-        Number(Proto.GroupEvent.TNsFieldNumber, (ulong)record.Time);
-        return happened;
+        var groupEvent = BeginMessage(Proto.GroupResponse.EventsFieldNumber, minLength);
+        WriteVarint(Proto.GroupEvent.PositionFieldNumber, (ulong)record.Prefix.Position);
+        WriteVarint(Proto.GroupEvent.TNsFieldNumber, (ulong)record.Time);
+        return groupEvent;
     }
 
-    private bool TakeBack(int before)
+    private bool RollBack(int startLength)
     {
-        TakeBackEvent(before);
+        RollBackEvent(startLength);
         return false;
     }
 
     // Caches the last serialized sender, because consecutive messages usually have the same sender.
-    private byte[] Sender(in GroupRecord record)
+    private byte[] SerializeSender(in GroupRecord record)
     {
         var sender = (record.Sender, record.Pid, record.Session);
         if (sender != _sender) (_sender, _senderBytes) = (sender, new Proto.GroupMember { Node = record.Sender, Pid = record.Pid, Session = record.Session }.ToByteArray());

@@ -7,19 +7,19 @@ namespace Membership.Daemon.Groups;
 /// <remarks>
 /// Before the ring thread publishes a batch, it marks each affected reader with the offset of the first relevant record. A reader is therefore not woken for other groups and can jump straight to its own records. Only one task may read at a time.
 /// </remarks>
-internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedReader
+internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IBackpressureReader
 {
     /// <summary>The offset value that means that no record is waiting to be read.</summary>
-    public const long None = long.MaxValue;
+    public const long NoOffset = long.MaxValue;
 
     private readonly Dictionary<uint, List<Subscription>> _subscriptions = [];
     private readonly ConcurrentQueue<Subscription> _added = new();
     private int _marked;
-    private long _pending;      // Written by the ring thread, and only while the reader is not marked.
+    private long _markedOffset;      // Written by the ring thread, and only while the reader is not marked.
     private long _markedUpTo;
-    private long _next = None;  // Offset of the first unread record that may be relevant to this reader.
+    private long _nextOffset = NoOffset;  // Offset of the first unread record that may be relevant to this reader.
     private long _limit;
-    private long _before;       // Position of the event before the one that was just returned.
+    private long _previousPosition;       // Position of the event before the one that was just returned.
 
     /// <summary>The signal that is raised when new events may be available.</summary>
     public BatchSignal Signal => signal;
@@ -28,40 +28,40 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
     public long Position { get; private set; }
 
     /// <summary>True once the writer has overwritten the record that this reader needs next.</summary>
-    public bool IsOvertaken { get; private set; }
+    public bool IsOverrun { get; private set; }
 
     /// <summary>The offset of the first record for this reader in the current batch. Used only by the ring thread.</summary>
-    public long BatchFirst { get; set; } = None;
+    public long FirstBatchOffset { get; set; } = NoOffset;
 
-    /// <summary>Positions the reader after a log position, with reading to start at the given offset (or, for <see cref="None"/>, at its first mark). Call it on the ring thread before the first read.</summary>
-    public void BeginAfter(long position, long offset)
+    /// <summary>Positions the reader after a log position, with reading to start at the given offset (or, for <see cref="NoOffset"/>, at its first mark). Call it on the ring thread before the first read.</summary>
+    public void StartAfter(long position, long offset)
     {
         Position = position;
-        Volatile.Write(ref _next, offset);
+        Volatile.Write(ref _nextOffset, offset);
     }
 
     /// <summary>Adds a group subscription to this reader. Called on the ring thread.</summary>
     public void Add(Subscription subscription) => _added.Enqueue(subscription);
 
-    /// <summary>Notifies the reader that it has records from <see cref="BatchFirst"/> onward. Called on the ring thread before the log is published.</summary>
+    /// <summary>Notifies the reader that it has records from <see cref="FirstBatchOffset"/> onward. Called on the ring thread before the log is published.</summary>
     public void Mark(long upTo)
     {
         Interlocked.Exchange(ref _markedUpTo, upTo);   // Written before the flag is read. The reader clears the flag before it reads this, so no mark is lost.
         if (Volatile.Read(ref _marked) == 0)
         {
-            _pending = BatchFirst;
+            _markedOffset = FirstBatchOffset;
             Volatile.Write(ref _marked, 1);
         }
-        BatchFirst = None;
+        FirstBatchOffset = NoOffset;
     }
 
     /// <summary>Picks up the records and subscriptions that were published since the last refresh.</summary>
     public void Refresh()
     {
-        _limit = log.Published;
+        _limit = log.PublishedOffset;
         if (Volatile.Read(ref _marked) != 0)
         {
-            if (_next == None) _next = _pending;
+            if (_nextOffset == NoOffset) _nextOffset = _markedOffset;
             Interlocked.Exchange(ref _marked, 0);
         }
         while (_added.TryDequeue(out var added))
@@ -72,58 +72,58 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
     }
 
     /// <summary>The bytes between this reader's next possibly relevant record and the end of the log. Can be read on any thread and may be slightly stale.</summary>
-    public long UnreadBytes => Unread is var next and not None ? Math.Max(0, log.Published - next) : 0;
+    public long UnreadBytes => FirstUnreadOffset is var next and not NoOffset ? Math.Max(0, log.PublishedOffset - next) : 0;
 
     /// <inheritdoc/>
     /// <remarks>Includes a mark that the ring thread has set on a sleeping reader and that the reader has not picked up yet.</remarks>
-    public long Unread => Volatile.Read(ref _next) is var next && next == None && Volatile.Read(ref _marked) != 0 ? Volatile.Read(ref _pending) : next;
+    public long FirstUnreadOffset => Volatile.Read(ref _nextOffset) is var next && next == NoOffset && Volatile.Read(ref _marked) != 0 ? Volatile.Read(ref _markedOffset) : next;
 
     /// <summary>Returns the next subscribed event among the records that were published at the last <see cref="Refresh"/>.</summary>
-    public ReadResult Next(out GroupRecord record, out long offset, out Subscription subscription)
+    public ReadResult ReadNext(out GroupRecord record, out long offset, out Subscription subscription)
     {
         subscription = null!;   // Assigned below if an event is found.
         ReadResult found;
-        while ((found = log.Read(ref _next, _limit, out record, out offset)) == ReadResult.Event)
+        while ((found = log.Read(ref _nextOffset, _limit, out record, out offset)) == ReadResult.Event)
         {
-            if (!_subscriptions.TryGetValue(record.Group, out var list) || Find(list, record.Prefix.Position) is not { } reading) continue;
-            if (reading.WithoutOwn && record.IsMessage && record.Session == OwnSession && record.Sender == OwnNode) continue;
-            (_before, Position) = (Position, record.Prefix.Position);
-            subscription = reading;
+            if (!_subscriptions.TryGetValue(record.Group, out var list) || Find(list, record.Prefix.Position) is not { } matching) continue;
+            if (matching.ExcludesOwnMessages && record.IsMessage && record.Session == OwnSession && record.Sender == OwnNode) continue;
+            (_previousPosition, Position) = (Position, record.Prefix.Position);
+            subscription = matching;
             return found;
         }
-        if (found == ReadResult.Overwritten) IsOvertaken = true;
-        else if (_next != None && Volatile.Read(ref _markedUpTo) <= _limit) _next = None;
+        if (found == ReadResult.Overwritten) IsOverrun = true;
+        else if (_nextOffset != NoOffset && Volatile.Read(ref _markedUpTo) <= _limit) _nextOffset = NoOffset;
         return found;
     }
 
-    /// <summary>Peeks at the next record. Returns true if it is a message from the same member in the same frame, exactly <paramref name="places"/> positions after <paramref name="first"/>.</summary>
-    public bool Follows(in GroupRecord first, int places, out RecordPrefix prefix, out long offset)
+    /// <summary>Peeks at the next record. Returns true if it is a message from the same member in the same frame, exactly <paramref name="distance"/> positions after <paramref name="first"/>.</summary>
+    public bool TryPeekRunMessage(in GroupRecord first, int distance, out RecordPrefix prefix, out long offset)
     {
-        var next = _next;
+        var next = _nextOffset;
         var found = log.Read(ref next, _limit, out GroupRecord record, out offset);
         prefix = record.Prefix;
         // Sender node, time and counter need no comparison: a frame has one sender and one delivery time, and its messages have consecutive counters.
-        return found == ReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + places && record.Index == first.Index + places
-            && record.Seq == first.Seq && record.Era == first.Era && record.Group == first.Group && record.Session == first.Session && record.Level == first.Level;
+        return found == ReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + distance && record.Index == first.Index + distance
+            && record.Seq == first.Seq && record.RingContextNumber == first.RingContextNumber && record.Group == first.Group && record.Session == first.Session && record.Level == first.Level;
     }
 
-    /// <summary>Consumes the message that <see cref="Follows"/> found.</summary>
-    public void Take(in RecordPrefix record, long offset) => (_next, Position) = (offset + record.RecordBytes, record.Position);
+    /// <summary>Consumes the message that <see cref="TryPeekRunMessage"/> found.</summary>
+    public void Consume(in RecordPrefix record, long offset) => (_nextOffset, Position) = (offset + record.RecordBytes, record.Position);
 
-    /// <summary>The id of the reader's own session, used to filter messages when <see cref="Subscription.WithoutOwn"/> is set.</summary>
+    /// <summary>The id of the reader's own session, used to filter messages when <see cref="Subscription.ExcludesOwnMessages"/> is set.</summary>
     public uint OwnSession { get; init; }
 
     /// <summary>The id of the local node. Together with <see cref="OwnSession"/>, it identifies the reader's own messages.</summary>
     public ushort OwnNode { get; init; }
 
     /// <summary>Rewinds the reader so that the next read returns the same event again.</summary>
-    public void PutBack(long offset) => (_next, Position) = (offset, _before);
+    public void Rewind(long offset) => (_nextOffset, Position) = (offset, _previousPosition);
 
     /// <summary>Rewinds the reader and flags it as overrun, because the data of the event just returned has been overwritten.</summary>
-    public void Overtaken(long offset)
+    public void MarkOverrun(long offset)
     {
-        PutBack(offset);
-        IsOvertaken = true;
+        Rewind(offset);
+        IsOverrun = true;
     }
 
     /// <summary>Stops reading a group after the final event of a subscription.</summary>
@@ -139,7 +139,7 @@ internal sealed class GroupReader(GroupLog log, BatchSignal signal) : IPacedRead
     {
         foreach (var subscription in list)
         {
-            if (subscription.First <= position && position <= subscription.Last) return subscription;
+            if (subscription.FirstPosition <= position && position <= subscription.LastPosition) return subscription;
         }
         return null;
     }

@@ -31,8 +31,8 @@ internal struct GroupRecord
     /// <summary>The index of the message within its frame.</summary>
     public int Index;
 
-    /// <summary>The number under which the message's ring and view are stored. See <see cref="GroupLog.EraOf"/>.</summary>
-    public int Era;
+    /// <summary>The number under which the message's ring and view are stored. See <see cref="GroupLog.FindRingContext"/>.</summary>
+    public int RingContextNumber;
 
     /// <summary>The node id of the sender.</summary>
     public ushort Sender;

@@ -9,18 +9,18 @@ namespace Membership.Daemon.Groups;
 internal static class GroupResumption
 {
     /// <summary>Instructions for a disconnected session's client on how to recover the events that it missed.</summary>
-    public const string SessionGoesOn =
+    public const string SessionRecoveryText =
         "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position, and read up to the position of your new join.";
 
     /// <summary>Recovery instructions for a client that did not receive the Cut event and therefore has no resume position.</summary>
-    public const string SessionGoesOnWithoutCut =
+    public const string SessionRecoveryTextWithoutPosition =
         "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after the position of the last event received, and read up to the position of your new join.";
 
     /// <summary>Returns the position at which a disconnected client can resume, and a sentence that describes which events it missed.</summary>
-    public static (long Resume, string Missed) AfterCut(GroupLog log, GroupReader reader)
+    public static (long Resume, string Missed) GetResumePoint(GroupLog log, GroupReader reader)
     {
         var last = reader.Position;
-        var resume = reader.IsOvertaken ? Math.Max(last, log.OldestResumable()) : last;
+        var resume = reader.IsOverrun ? Math.Max(last, log.GetOldestResumablePosition()) : last;
         var missed = string.Create(CultureInfo.InvariantCulture, $"Events after position {last} were not delivered to the client");
         return resume == last
             ? (resume, $"{missed}.")
@@ -30,34 +30,34 @@ internal static class GroupResumption
     /// <summary>Creates the error that explains why a watch cannot resume after the requested position.</summary>
     /// <param name="log">The log of recent group events.</param>
     /// <param name="request">The rejected watch request.</param>
-    /// <param name="boot">The incarnation id of this daemon.</param>
+    /// <param name="incarnationId">The incarnation id of this daemon.</param>
     /// <param name="lastPosition">The position of the last event at the time of the request.</param>
     /// <param name="recordedAfter">The position after which all events of the group were logged, or null if the group is not being recorded.</param>
-    public static RpcException Refusal(GroupLog log, Proto.WatchGroupRequest request, string boot, long lastPosition, long? recordedAfter)
+    public static RpcException CreateResumeError(GroupLog log, Proto.WatchGroupRequest request, string incarnationId, long lastPosition, long? recordedAfter)
     {
         var after = request.AfterPosition;
-        var isOfThisBoot = request.Boot.Length == 0 || request.Boot == boot;
-        var oldest = recordedAfter is { } recorded && isOfThisBoot ? Math.Max(recorded, log.OldestResumable()) : 0;
-        var group = Printable.Value(request.Group);
-        var then = oldest > 0
+        var isSameIncarnation = request.Boot.Length == 0 || request.Boot == incarnationId;
+        var oldest = recordedAfter is { } recorded && isSameIncarnation ? Math.Max(recorded, log.GetOldestResumablePosition()) : 0;
+        var group = Printable.Quote(request.Group);
+        var nextStep = oldest > 0
             ? string.Create(CultureInfo.InvariantCulture, $"The oldest resumable position is {oldest}. Restart the watch with after_position {oldest}, or with 0 for new events only.")
             : "No earlier position can be resumed. Restart the watch with after_position 0 for new events only.";
-        if (!isOfThisBoot)
-            return Gone($"position {after} of group {group} belongs to daemon incarnation {Printable.Value(request.Boot)}, but the current incarnation is {boot}. Positions reset when the daemon restarts, and the events in between are unknown. {then}");
+        if (!isSameIncarnation)
+            return PositionGoneError($"position {after} of group {group} belongs to daemon incarnation {Printable.Quote(request.Boot)}, but the current incarnation is {incarnationId}. Positions reset when the daemon restarts, and the events in between are unknown. {nextStep}");
         if (after > (ulong)lastPosition)
         {
             return ApiErrors.OutOfRange(
                 "POSITION_AHEAD",
-                $"position {after} is ahead of the last position, {lastPosition}. Positions reset when the daemon restarts. {then}",
-                ("last_position", Text(lastPosition)),
-                ("oldest_position", Text(oldest)));
+                $"position {after} is ahead of the last position, {lastPosition}. Positions reset when the daemon restarts. {nextStep}",
+                ("last_position", Format(lastPosition)),
+                ("oldest_position", Format(oldest)));
         }
         return recordedAfter is { } from && after >= (ulong)from
-            ? Gone($"events of group {group} after position {after} are no longer available. {then}")
-            : Gone($"group {group} was not recorded continuously since position {after}, because for some time no client of this daemon was a member or watching it. {then}");
+            ? PositionGoneError($"events of group {group} after position {after} are no longer available. {nextStep}")
+            : PositionGoneError($"group {group} was not recorded continuously since position {after}, because for some time no client of this daemon was a member or watching it. {nextStep}");
 
-        RpcException Gone(string message) => ApiErrors.OutOfRange("POSITION_GONE", message, ("oldest_position", Text(oldest)));
+        RpcException PositionGoneError(string message) => ApiErrors.OutOfRange("POSITION_GONE", message, ("oldest_position", Format(oldest)));
     }
 
-    private static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
+    private static string Format(long value) => value.ToString(CultureInfo.InvariantCulture);
 }

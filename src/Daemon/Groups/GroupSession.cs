@@ -10,20 +10,20 @@ namespace Membership.Daemon.Groups;
 
 /// <summary>One client's group session. Holds the state shared by the task that reads its requests and the task that writes its events.</summary>
 /// <remarks>
-/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="NoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
+/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="PendingNoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
 /// </remarks>
-internal sealed partial class GroupSession : IStallable, IDisposable
+internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
 {
     /// <summary>A client is disconnected if it reads nothing for this long while events are pending.</summary>
-    public static readonly TimeSpan StallMax = TimeSpan.FromSeconds(4);
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>The maximum number of replies and rejections queued for the client. When the queue is full, the session stops reading the client's requests.</summary>
-    public const int NoticesMax = 256;
+    public const int PendingNoticesMax = 256;
 
     /// <summary>The default flow-control window: the event bytes that may be sent before the client must grant credit.</summary>
     public const long WindowBytesDefault = 4 * 1024 * 1024;
 
-    private readonly Channel<Proto.GroupEvent> _notices = Channel.CreateBounded<Proto.GroupEvent>(new BoundedChannelOptions(NoticesMax)
+    private readonly Channel<Proto.GroupEvent> _notices = Channel.CreateBounded<Proto.GroupEvent>(new BoundedChannelOptions(PendingNoticesMax)
     {
         SingleReader = true,
         SingleWriter = true,
@@ -31,14 +31,14 @@ internal sealed partial class GroupSession : IStallable, IDisposable
     });
 
     private readonly BatchSignal _signal = new();
-    private readonly CutState _cut;
+    private readonly DisconnectState _disconnect;
     private readonly GroupServices _services;
     private readonly ReceiptWindow _window;
     private readonly GroupReader _reader;
     private readonly GroupEncoder _encoder;
     private readonly UnixPeer? _client;
-    private LaneOffer? _offer;
-    private volatile SessionLane<SessionRequest>? _lane;   // Set once the client uses the fast path. All traffic then goes through it.
+    private FastPathOffer? _fastPathOffer;
+    private volatile FastPathConnection<SessionRequest>? _fastPath;   // Set once the client uses the fast path. All traffic then goes through it.
     private long _windowBytes = WindowBytesDefault;
     private long _sentBytes;
     private long _creditedBytes;
@@ -51,7 +51,7 @@ internal sealed partial class GroupSession : IStallable, IDisposable
     public GroupSession(GroupServices services, uint id, UnixPeer? client)
     {
         (_services, Id, _client) = (services, id, client);
-        _cut = new CutState(_signal);
+        _disconnect = new DisconnectState(_signal);
         _window = new ReceiptWindow(services.Receipts, _signal);
         _reader = new GroupReader(services.Log, _signal) { OwnNode = services.Self.Value, OwnSession = id };
         _encoder = new GroupEncoder(services.Log, hashesOnly: false);
@@ -67,26 +67,26 @@ internal sealed partial class GroupSession : IStallable, IDisposable
     public string Name { get; private set; } = "";
 
     /// <summary>Completes when the daemon disconnects the session for reading too slowly.</summary>
-    public Task Cut => _cut.Task;
+    public Task Disconnected => _disconnect.Task;
 
     /// <summary>The reason why the daemon disconnected the session, or null if it has not.</summary>
-    public string? CutReason => _cut.Reason;
+    public string? DisconnectReason => _disconnect.Reason;
 
     /// <summary>The log position of the last event written to the client.</summary>
     public long Position => _reader.Position;
 
     /// <summary>The session's cursor in the group log, used for backpressure.</summary>
-    public IPacedReader Place => _reader;
+    public IBackpressureReader Cursor => _reader;
 
     /// <inheritdoc/>
     public long UnreadBytes => _reader.UnreadBytes;
 
     /// <inheritdoc/>
-    public void CheckStall()
+    public void DisconnectIfStalled()
     {
         var (writing, blocked) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _blockedSince));
-        if (IsTooLong(writing)) _cut.CutOff(ClientCuts.Stalled("did not read from its stream", StallMax));
-        else if (IsTooLong(blocked)) _cut.CutOff(ClientCuts.Stalled(string.Create(CultureInfo.InvariantCulture, $"granted no credit for its flow-control window of {Volatile.Read(ref _windowBytes)} bytes"), StallMax));
+        if (HasStalled(writing)) _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", StallTimeout));
+        else if (HasStalled(blocked)) _disconnect.Disconnect(SlowClientLog.FormatStallReason(string.Create(CultureInfo.InvariantCulture, $"granted no credit for its flow-control window of {Volatile.Read(ref _windowBytes)} bytes"), StallTimeout));
     }
 
     /// <summary>Writes replies, receipts and events until the session ends or the client is disconnected.</summary>
@@ -109,7 +109,7 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         while (true)
         {
             var armed = _signal.Arm();
-            var isLast = Fill();
+            var isLast = FillResponse();
             if (!_encoder.IsEmpty)
             {
                 if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // The ring thread writes at most one response. Continue on the thread pool.
@@ -117,7 +117,7 @@ internal sealed partial class GroupSession : IStallable, IDisposable
                 Volatile.Write(ref _sentBytes, _sentBytes + _encoder.EventBytes);
                 Volatile.Write(ref _writingSince, _services.Time.GetTimestamp());
                 response.Bytes = _encoder.Response;
-                await (_lane?.WriteAsync(_encoder.Framed, cancellationToken) ?? stream.WriteAsync(response, cancellationToken));
+                await (_fastPath?.WriteAsync(_encoder.LengthPrefixedResponse, cancellationToken) ?? stream.WriteAsync(response, cancellationToken));
                 Volatile.Write(ref _writingSince, 0);
                 _encoder.Clear();
             }
@@ -131,19 +131,19 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         }
     }
 
-    public void Dispose() => _offer?.Dispose();
+    public void Dispose() => _fastPathOffer?.Dispose();
 
     // Fills the next response. Returns true if it is the session's last response.
-    private bool Fill()
+    private bool FillResponse()
     {
         while (!_encoder.IsFull && _notices.Reader.TryRead(out var notice)) _encoder.Add(notice);
         if (!_encoder.IsFull) _encoder.AddReceipts(_window);
-        if (CutReason is null && !_encoder.IsFull) AddEvents();
-        if (CutReason is { } reason)
+        if (DisconnectReason is null && !_encoder.IsFull) AddEvents();
+        if (DisconnectReason is { } reason)
         {
-            var (resume, missed) = GroupResumption.AfterCut(_services.Log, _reader);
-            var told = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumption.SessionGoesOn}");
-            _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = told } });
+            var (resume, missed) = GroupResumption.GetResumePoint(_services.Log, _reader);
+            var message = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumption.SessionRecoveryText}");
+            _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
             return true;
         }
         return _encoder.IsEmpty && _window.HasEnded;
@@ -155,13 +155,13 @@ internal sealed partial class GroupSession : IStallable, IDisposable
         _reader.Refresh();
         while (!_encoder.IsFull && !isBlocked)
         {
-            var found = _reader.Next(out var record, out var offset, out var subscription);
-            if (found == ReadResult.Nothing) break;
+            var found = _reader.ReadNext(out var record, out var offset, out var subscription);
+            if (found == ReadResult.NoData) break;
             isBlocked = found == ReadResult.Event && IsWindowFull;
-            if (isBlocked) _reader.PutBack(offset);
-            else if (found == ReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription)) _cut.CutOff(ClientCuts.Overtaken);
-            else if (record.Prefix.Position == subscription.Last) _reader.Remove(subscription);
-            if (CutReason is not null) break;
+            if (isBlocked) _reader.Rewind(offset);
+            else if (found == ReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription)) _disconnect.Disconnect(SlowClientLog.OverrunReason);
+            else if (record.Prefix.Position == subscription.LastPosition) _reader.Remove(subscription);
+            if (DisconnectReason is not null) break;
         }
         if (!isBlocked) Volatile.Write(ref _blockedSince, 0);
         else if (_blockedSince == 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());
@@ -169,5 +169,5 @@ internal sealed partial class GroupSession : IStallable, IDisposable
 
     private bool IsWindowFull => _sentBytes + _encoder.EventBytes - Volatile.Read(ref _creditedBytes) >= Volatile.Read(ref _windowBytes);
 
-    private bool IsTooLong(long since) => since != 0 && _services.Time.GetElapsedTime(since) >= StallMax;
+    private bool HasStalled(long since) => since != 0 && _services.Time.GetElapsedTime(since) >= StallTimeout;
 }

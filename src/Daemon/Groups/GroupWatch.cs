@@ -11,10 +11,10 @@ namespace Membership.Daemon.Groups;
 
 /// <summary>One client's watch of a group. Determines the start position and writes the group's events to the client.</summary>
 /// <remarks>Events are stored once for all clients in the <see cref="GroupLog"/>. A client that stops reading is disconnected and receives a position at which it can resume.</remarks>
-internal sealed class GroupWatch : IStallable
+internal sealed class GroupWatch : IStallMonitoredStream
 {
     private readonly BatchSignal _signal = new();
-    private readonly CutState _cut;
+    private readonly DisconnectState _disconnect;
     private readonly GroupServices _services;
     private readonly Proto.WatchGroupRequest _request;
     private readonly GroupReader _reader;
@@ -27,51 +27,51 @@ internal sealed class GroupWatch : IStallable
     public GroupWatch(GroupServices services, Proto.WatchGroupRequest request)
     {
         (_services, _request) = (services, request);
-        _cut = new CutState(_signal);
+        _disconnect = new DisconnectState(_signal);
         _reader = new GroupReader(services.Log, _signal);
         _encoder = new GroupEncoder(services.Log, hashesOnly: !request.Payloads);
     }
 
     /// <summary>Completes when the daemon disconnects the client for reading too slowly.</summary>
-    public Task Cut => _cut.Task;
+    public Task Disconnected => _disconnect.Task;
 
     /// <summary>The reason why the daemon disconnected the client, or null if it has not.</summary>
-    public string? CutReason => _cut.Reason;
+    public string? DisconnectReason => _disconnect.Reason;
 
     /// <summary>The watch's cursor in the group log, used for backpressure.</summary>
-    public IPacedReader Place => _reader;
+    public IBackpressureReader Cursor => _reader;
 
     /// <inheritdoc/>
     public long UnreadBytes => _reader.UnreadBytes;
 
     /// <inheritdoc/>
-    public void CheckStall()
+    public void DisconnectIfStalled()
     {
         var writing = Volatile.Read(ref _writingSince);
-        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallMax) _cut.CutOff(ClientCuts.Stalled("did not read from its stream", GroupSession.StallMax));
+        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallTimeout) _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", GroupSession.StallTimeout));
     }
 
     /// <summary>Registers the watch on the ring thread, which fixes its start position in the total order.</summary>
     /// <exception cref="RpcException">The requested position is unavailable, or the node has stopped.</exception>
-    public async Task BeginAsync()
+    public async Task RegisterAsync()
     {
-        var boot = ProtoViews.Boot(_services.Boot);
-        var isNow = _request.AfterPosition == 0;
-        var isElsewhere = !isNow && _request.Boot.Length > 0 && _request.Boot != boot;
-        var begun = await _services.Host.ActAsync(loop => Begin(loop, isElsewhere), CancellationToken.None).OrStopped();   // Quick and not cancellable, so that a registered watch is always unregistered.
-        if (_subscription is null) throw GroupResumption.Refusal(_services.Log, _request, boot, begun.LastPosition, begun.RecordedAfter);
-        _encoder.Boot(_services.Boot);
-        if (!isNow) return;
-        var now = new Proto.GroupMembership { Group = _request.Group, Members = { begun.Members.Select(ProtoGroups.Member) } };
-        if (begun.View is { } view) now.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
-        _subscription.IsNamed = true;
-        _encoder.Add(new Proto.GroupEvent { Position = (ulong)begun.LastPosition, TNs = _services.Now, Membership = now });
+        var incarnationId = ProtoViews.FormatIncarnationId(_services.IncarnationId);
+        var startsNow = _request.AfterPosition == 0;
+        var isOtherIncarnation = !startsNow && _request.Boot.Length > 0 && _request.Boot != incarnationId;
+        var start = await _services.Host.InvokeAsync(loop => Register(loop, isOtherIncarnation), CancellationToken.None).WithStoppedAsRpcError();   // Quick and not cancellable, so that a registered watch is always unregistered.
+        if (_subscription is null) throw GroupResumption.CreateResumeError(_services.Log, _request, incarnationId, start.LastPosition, start.RecordedAfter);
+        _encoder.WriteIncarnationId(_services.IncarnationId);
+        if (!startsNow) return;
+        var currentMembership = new Proto.GroupMembership { Group = _request.Group, Members = { start.Members.Select(ProtoGroups.ToProtoMember) } };
+        if (start.View is { } view) currentMembership.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
+        _subscription.IsGroupNameSent = true;
+        _encoder.Add(new Proto.GroupEvent { Position = (ulong)start.LastPosition, TNs = _services.Now, Membership = currentMembership });
     }
 
     /// <summary>Unregisters the watch. Called on the ring thread.</summary>
-    public void End(RingLoop loop)
+    public void Unregister(RingLoop loop)
     {
-        _services.Hub.Unwatch(_subscription!);   // Not null, because the watch was registered.
+        _services.Router.Unwatch(_subscription!);   // Not null, because the watch was registered.
         loop.Node.UnwatchGroup(_request.Group);
     }
 
@@ -83,7 +83,7 @@ internal sealed class GroupWatch : IStallable
         for (var isFirst = true; ; isFirst = false)
         {
             var armed = _signal.Arm();
-            var isLast = Fill();
+            var isLast = FillResponse();
             if (isFirst || !_encoder.IsEmpty)
             {
                 _encoder.AppendHashes();
@@ -100,23 +100,23 @@ internal sealed class GroupWatch : IStallable
     }
 
     // Registers the watch if its start position is available. Runs on the ring thread.
-    private Beginning Begin(RingLoop loop, bool isElsewhere)
+    private StartState Register(RingLoop loop, bool isOtherIncarnation)
     {
-        var (hub, node, after) = (_services.Hub, loop.Node, _request.AfterPosition);
+        var (hub, node, after) = (_services.Router, loop.Node, _request.AfterPosition);
         if (after == 0) _subscription = hub.Watch(_reader, _request.Group);
-        else if (!isElsewhere && after < (ulong)_services.Log.NextPosition) _subscription = hub.WatchAfter(_reader, _request.Group, (long)after);
+        else if (!isOtherIncarnation && after < (ulong)_services.Log.NextPosition) _subscription = hub.WatchAfter(_reader, _request.Group, (long)after);
         if (_subscription is not null) node.WatchGroup(_request.Group);
-        return new Beginning(_services.Log.NextPosition - 1, hub.RecordedAfter(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
+        return new StartState(_services.Log.NextPosition - 1, hub.RecordedAfter(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
     }
 
     // Fills the next response. Returns true if it is the watch's last response.
-    private bool Fill()
+    private bool FillResponse()
     {
-        if (CutReason is null) AddEvents();
-        if (CutReason is not { } reason) return false;
-        var (resume, missed) = GroupResumption.AfterCut(_services.Log, _reader);
-        var told = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Restart the watch with after_position {resume}.");
-        _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = told } });
+        if (DisconnectReason is null) AddEvents();
+        if (DisconnectReason is not { } reason) return false;
+        var (resume, missed) = GroupResumption.GetResumePoint(_services.Log, _reader);
+        var message = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Restart the watch with after_position {resume}.");
+        _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
         return true;
     }
 
@@ -125,13 +125,13 @@ internal sealed class GroupWatch : IStallable
         _reader.Refresh();
         while (!_encoder.IsFull)
         {
-            var found = _reader.Next(out var record, out var offset, out var subscription);
-            if (found == ReadResult.Nothing) return;
+            var found = _reader.ReadNext(out var record, out var offset, out var subscription);
+            if (found == ReadResult.NoData) return;
             if (found == ReadResult.Event && _encoder.TryAdd(_reader, record, offset, subscription)) continue;
-            _cut.CutOff(ClientCuts.Overtaken);
+            _disconnect.Disconnect(SlowClientLog.OverrunReason);
             return;
         }
     }
 
-    private sealed record Beginning(long LastPosition, long? RecordedAfter, IReadOnlyList<GroupMember> Members, View? View);
+    private sealed record StartState(long LastPosition, long? RecordedAfter, IReadOnlyList<GroupMember> Members, View? View);
 }

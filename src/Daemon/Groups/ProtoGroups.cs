@@ -8,21 +8,21 @@ namespace Membership.Daemon.Groups;
 internal static class ProtoGroups
 {
     /// <summary>Converts a group member to its protobuf message.</summary>
-    public static Proto.GroupMember Member(GroupMember member) => new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
+    public static Proto.GroupMember ToProtoMember(GroupMember member) => new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
 
     /// <summary>Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.</summary>
-    public static Proto.GroupMembership Change(GroupChange change) => new()
+    public static Proto.GroupMembership ToProtoMembership(GroupChange change) => new()
     {
         View = new Proto.View { Id = change.View.ToString(), Number = change.View.Ring.Sequence },
-        Members = { change.Members.Select(Member) },
-        Joined = { change.Joined.Select(Member) },
-        Left = { change.Left.Select(Member) },
-        Reason = Reason(change.Reason),
+        Members = { change.Members.Select(ToProtoMember) },
+        Joined = { change.Joined.Select(ToProtoMember) },
+        Left = { change.Left.Select(ToProtoMember) },
+        Reason = ToProtoReason(change.Reason),
         Change = change.Change,
     };
 
     /// <summary>Converts the reason for a membership change to its protobuf value.</summary>
-    public static Proto.GroupReason Reason(GroupReason reason) => reason switch
+    public static Proto.GroupReason ToProtoReason(GroupReason reason) => reason switch
     {
         GroupReason.Join => Proto.GroupReason.Join,
         GroupReason.Leave => Proto.GroupReason.Leave,

@@ -21,13 +21,13 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
 
     private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // Protobuf wire type 2 (length-delimited).
 
-    private readonly byte[] _block;
+    private readonly byte[] _buffer;
     private readonly int _length;
     private ReceiptWindow? _window;
-    private int _at;
-    private int _uses = 1;
+    private int _offset;
+    private int _referenceCount = 1;
 
-    private SendBatch(byte[] block, int length) => (_block, _length) = (block, length);
+    private SendBatch(byte[] buffer, int length) => (_buffer, _length) = (buffer, length);
 
     /// <summary>The client-chosen handle that identifies its group membership.</summary>
     public uint Handle { get; private set; }
@@ -39,67 +39,67 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
     public bool WithoutReceipts { get; private set; }
 
     /// <summary>Parses a request that contains exactly one send with only known fields. Returns null for any other request and for malformed bytes.</summary>
-    public static SendBatch? TryRead(in ReadOnlySequence<byte> request)
+    public static SendBatch? TryParse(in ReadOnlySequence<byte> request)
     {
         if (request.IsEmpty || request.FirstSpan[0] != SendTag || request.Length > Array.MaxLength) return null;
         var length = (int)request.Length;
         var batch = new SendBatch(length <= RentedBytesMax ? ArrayPool<byte>.Shared.Rent(length) : new byte[length], length);
-        request.CopyTo(batch._block);
+        request.CopyTo(batch._buffer);
         if (batch.TryReadFields()) return batch;
         batch.Dispose();
         return null;
     }
 
     /// <summary>Creates a batch from a fully parsed send. This slow path handles requests with fields from a newer API version.</summary>
-    public static SendBatch Of(Proto.SendToGroup send)
+    public static SendBatch From(Proto.SendToGroup send)
     {
         var known = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = send.Handle, Level = send.Level, WithoutReceipts = send.WithoutReceipts, Payloads = { send.Payloads } } };
-        return TryRead(new ReadOnlySequence<byte>(known.ToByteArray()))!;   // Not null: the request was just built from known fields only.
+        return TryParse(new ReadOnlySequence<byte>(known.ToByteArray()))!;   // Not null: the request was just built from known fields only.
     }
 
     /// <summary>Returns the next payload. A submitted payload stays valid until the ring thread reports its result. Any other payload stays valid until <see cref="Dispose"/>.</summary>
-    public bool TryNext(out ReadOnlyMemory<byte> payload)
+    public bool TryReadNextPayload(out ReadOnlyMemory<byte> payload)
     {
-        var fields = new WireReader(_block.AsSpan(_at, _length - _at));
+        var fields = new WireReader(_buffer.AsSpan(_offset, _length - _offset));
         while (fields.Next())
         {
             if (fields.Field != Proto.SendToGroup.PayloadsFieldNumber) continue;
-            _at = _length - fields.Left;
-            payload = _block.AsMemory(_at - fields.Bytes.Length, fields.Bytes.Length);
+            _offset = _length - fields.Left;
+            payload = _buffer.AsMemory(_offset - fields.Bytes.Length, fields.Bytes.Length);
             return true;
         }
         payload = default;
         return false;
     }
 
-    /// <summary>Consumes up to <paramref name="max"/> of the next small payloads and returns them in the format of <see cref="Submission.Following"/>.</summary>
-    public ReadOnlyMemory<byte> TakeFollowing(int max, out int count)
+    /// <summary>Consumes up to <paramref name="max"/> of the next small payloads and returns them in the format of <see cref="Submission.FollowingPayloads"/>.</summary>
+    public ReadOnlyMemory<byte> TakeFollowingPayloads(int max, out int count)
     {
-        var start = _at;
-        var fields = new WireReader(_block.AsSpan(start, _length - start));
+        var start = _offset;
+        var fields = new WireReader(_buffer.AsSpan(start, _length - start));
         for (count = 0; count < Math.Min(max, FollowingMax) && fields.Next(); count++)
         {
             if (fields.Field != Proto.SendToGroup.PayloadsFieldNumber || _length - fields.Left - start > FollowingBytesMax) break;
-            _at = _length - fields.Left;
+            _offset = _length - fields.Left;
         }
-        return _block.AsMemory(start, _at - start);
+        return _buffer.AsMemory(start, _offset - start);
     }
 
     /// <summary>Adds a buffer reference for a submission that is about to be queued. Returns a sink that forwards the results to the given window.</summary>
-    public ISubmitSink HandOver(ReceiptWindow window)
+    public ISubmitSink AddSubmissionReference(ReceiptWindow window)
     {
         _window = window;
-        Interlocked.Increment(ref _uses);
+        Interlocked.Increment(ref _referenceCount);
         return this;
     }
 
     /// <summary>Drops the buffer reference of a submission that could not be queued and will therefore get no result.</summary>
-    public void TakeBack() => Release();
+    public void CancelSubmission() => Release();
 
     /// <inheritdoc/>
-    public void Submitted(ulong tag, SendResult result, bool isLast)
+    public void OnSubmitResult(ulong tag, SendResult result, bool isLast)
     {
-        _window!.Submitted(tag, result, isLast);   // Not null: the window is set before the first submission is queued.
+        _window!.OnSubmitResult(tag, result, isLast);   // Not null: the window is set before the first submission is queued.
         if (isLast) Release();
     }
 
@@ -108,16 +108,16 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
 
     private void Release()
     {
-        if (Interlocked.Decrement(ref _uses) == 0 && _length <= RentedBytesMax) ArrayPool<byte>.Shared.Return(_block);
+        if (Interlocked.Decrement(ref _referenceCount) == 0 && _length <= RentedBytesMax) ArrayPool<byte>.Shared.Return(_buffer);
     }
 
     private bool TryReadFields()
     {
         try
         {
-            var request = new WireReader(_block.AsSpan(0, _length));
+            var request = new WireReader(_buffer.AsSpan(0, _length));
             if (!request.Next() || request.Left > 0) return false;
-            _at = _length - request.Bytes.Length;
+            _offset = _length - request.Bytes.Length;
             var fields = new WireReader(request.Bytes);
             while (fields.Next())
             {

@@ -14,10 +14,10 @@ internal sealed class SessionRequest
     /// <summary>The gRPC marshaller for session requests. Supports only deserialization.</summary>
     public static readonly Marshaller<SessionRequest> Marshaller = Marshallers.Create<SessionRequest>(
         static (_, _) => throw new NotSupportedException("session requests can only be deserialized"),
-        static context => Read(context.PayloadAsReadOnlySequence()));
+        static context => Parse(context.PayloadAsReadOnlySequence()));
 
     /// <summary>The parser for requests on the local fast-path socket. Sends and credits are handled directly on the ring thread, without a thread switch.</summary>
-    public static readonly LaneRequests<SessionRequest> OnLane = new(Read, static request => request.Send is not null || request.Message?.Credit is not null);
+    public static readonly FastPathRequestFormat<SessionRequest> FastPathParser = new(Parse, static request => request.Send is not null || request.Message?.Credit is not null);
 
     private static readonly MessageParser Parser = KnownFields.ParserOf(new Proto.GroupRequest());
 
@@ -30,14 +30,14 @@ internal sealed class SessionRequest
     public SendBatch? Send { get; }
 
     /// <summary>Wraps a parsed protobuf request.</summary>
-    public static SessionRequest Of(Proto.GroupRequest message) => new(message, null);
+    public static SessionRequest From(Proto.GroupRequest message) => new(message, null);
 
     /// <summary>Parses a serialized request with exactly the same result as the protobuf parser.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a valid request.</exception>
     /// <exception cref="InvalidProtocolBufferException">The bytes are not a valid protobuf message.</exception>
-    public static SessionRequest Read(in ReadOnlySequence<byte> bytes)
+    public static SessionRequest Parse(in ReadOnlySequence<byte> bytes)
     {
-        if (SendBatch.TryRead(bytes) is { } send) return new SessionRequest(null, send);
-        return Of((Proto.GroupRequest)Parser.ParseFrom(bytes));
+        if (SendBatch.TryParse(bytes) is { } send) return new SessionRequest(null, send);
+        return From((Proto.GroupRequest)Parser.ParseFrom(bytes));
     }
 }

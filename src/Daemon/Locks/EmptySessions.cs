@@ -7,7 +7,7 @@ internal sealed class EmptySessions
     private const int NamesMax = 65536;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, LinkedListNode<string>> _places = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LinkedListNode<string>> _nodes = new(StringComparer.Ordinal);
     private readonly LinkedList<string> _names = [];
 
     /// <summary>Records a session that ended without locks.</summary>
@@ -15,9 +15,9 @@ internal sealed class EmptySessions
     {
         lock (_gate)
         {
-            if (!_places.ContainsKey(name)) _places[name] = _names.AddLast(name);
+            if (!_nodes.ContainsKey(name)) _nodes[name] = _names.AddLast(name);
             if (_names.Count <= NamesMax) return;
-            _places.Remove(_names.First!.Value);   // the list is not empty
+            _nodes.Remove(_names.First!.Value);   // the list is not empty
             _names.RemoveFirst();
         }
     }
@@ -27,8 +27,8 @@ internal sealed class EmptySessions
     {
         lock (_gate)
         {
-            if (!_places.Remove(name, out var place)) return false;
-            _names.Remove(place);
+            if (!_nodes.Remove(name, out var node)) return false;
+            _names.Remove(node);
             return true;
         }
     }

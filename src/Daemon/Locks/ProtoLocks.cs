@@ -11,12 +11,12 @@ internal static class ProtoLocks
     private const ulong ElectionMark = 0xE1EC70;
     private const int ElectionMarkShift = 40;
 
-    public static Proto.LockMode Of(LockMode mode) => (Proto.LockMode)((int)mode + 1);
+    public static Proto.LockMode ToProto(LockMode mode) => (Proto.LockMode)((int)mode + 1);
 
-    public static Proto.LockMode Of(LockMode? mode) => mode is { } known ? Of(known) : Proto.LockMode.Unspecified;
+    public static Proto.LockMode ToProto(LockMode? mode) => mode is { } known ? ToProto(known) : Proto.LockMode.Unspecified;
 
     /// <summary>Converts a protobuf lock mode. Returns null if the value is unknown.</summary>
-    public static LockMode? Read(Proto.LockMode mode) => mode switch
+    public static LockMode? FromProto(Proto.LockMode mode) => mode switch
     {
         Proto.LockMode.Unspecified => LockMode.Exclusive,
         > Proto.LockMode.Unspecified and <= Proto.LockMode.Exclusive => (LockMode)((int)mode - 1),
@@ -24,15 +24,15 @@ internal static class ProtoLocks
     };
 
     /// <summary>Converts the state of one lock, with all its holders and waiters.</summary>
-    public static Proto.LockStatus Of(LockState state)
+    public static Proto.LockStatus ToProto(LockState state)
     {
         var status = new Proto.LockStatus { Name = state.Name, Value = ByteString.CopyFrom(state.Value), InDoubt = state.IsInDoubt };
-        foreach (var line in state.Lines)
+        foreach (var entry in state.Entries)
         {
-            var place = new Proto.LockPlace { Node = line.Session.Node.Value, Session = line.Session.Number, Mode = Of(line.Held ?? line.Wanted), Token = line.Token, Lost = line.IsLost, Slots = (uint)line.Slots, Keeps = line.MayBeKept };
-            place.Election = line.Request >> ElectionMarkShift == ElectionMark;
-            if (line.Held is not null) place.Wants = Of(line.Wanted);
-            (line.Held is null ? status.Waiting : status.Holders).Add(place);
+            var protoEntry = new Proto.LockPlace { Node = entry.Session.Node.Value, Session = entry.Session.Number, Mode = ToProto(entry.Held ?? entry.Wanted), Token = entry.Token, Lost = entry.IsLost, Slots = (uint)entry.Slots, Keeps = entry.IsCached };
+            protoEntry.Election = entry.Request >> ElectionMarkShift == ElectionMark;
+            if (entry.Held is not null) protoEntry.Wants = ToProto(entry.Wanted);
+            (entry.Held is null ? status.Waiting : status.Holders).Add(protoEntry);
         }
 
         return status;

@@ -11,33 +11,33 @@ namespace Membership.Daemon.Locks;
 internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
 {
     private const int IdBytes = sizeof(ushort) + sizeof(ulong) + sizeof(uint);
-    private const int ProofBytes = 16;
-    private const int NameBytes = IdBytes + ProofBytes;
+    private const int MacBytes = 16;
+    private const int NameBytes = IdBytes + MacBytes;
 
     private static ReadOnlySpan<byte> Purpose => "membership lock session"u8;
 
     /// <summary>Returns the authenticated name of a session.</summary>
-    public string Of(SessionId session)
+    public string Issue(SessionId session)
     {
         Span<byte> name = stackalloc byte[NameBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(name, session.Node.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(name[sizeof(ushort)..], session.Boot);
+        BinaryPrimitives.WriteUInt64LittleEndian(name[sizeof(ushort)..], session.Incarnation);
         BinaryPrimitives.WriteUInt32LittleEndian(name[(sizeof(ushort) + sizeof(ulong))..], session.Number);
-        Prove(keys().First(static key => key.Active), name[..IdBytes], name[IdBytes..]);
+        ComputeMac(keys().First(static key => key.Active), name[..IdBytes], name[IdBytes..]);
         return Base64Url.EncodeToString(name);
     }
 
     /// <summary>Verifies a name and returns its session id. Returns null if no daemon of this cluster issued the name.</summary>
-    public SessionId? Read(string text)
+    public SessionId? Verify(string text)
     {
         Span<byte> name = stackalloc byte[NameBytes + 2];
         if (!Base64Url.IsValid(text, out var length) || length != NameBytes) return null;
         Base64Url.DecodeFromChars(text, name);
-        Span<byte> proof = stackalloc byte[ProofBytes];
+        Span<byte> mac = stackalloc byte[MacBytes];
         foreach (var key in keys())
         {
-            Prove(key, name[..IdBytes], proof);
-            if (!CryptographicOperations.FixedTimeEquals(proof, name[IdBytes..NameBytes])) continue;
+            ComputeMac(key, name[..IdBytes], mac);
+            if (!CryptographicOperations.FixedTimeEquals(mac, name[IdBytes..NameBytes])) continue;
             return new SessionId(
                 new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(name)),
                 BinaryPrimitives.ReadUInt64LittleEndian(name[sizeof(ushort)..]),
@@ -47,11 +47,11 @@ internal sealed class SessionNames(Func<IReadOnlyList<ClusterKey>> keys)
         return null;
     }
 
-    private static void Prove(ClusterKey key, ReadOnlySpan<byte> id, Span<byte> proof)
+    private static void ComputeMac(ClusterKey key, ReadOnlySpan<byte> id, Span<byte> mac)
     {
-        Span<byte> own = stackalloc byte[HMACSHA256.HashSizeInBytes], whole = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, own, [], Purpose);   // a derived key keeps this use separate from link encryption
-        HMACSHA256.HashData(own, id, whole);
-        whole[..ProofBytes].CopyTo(proof);
+        Span<byte> derivedKey = stackalloc byte[HMACSHA256.HashSizeInBytes], fullMac = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, derivedKey, [], Purpose);   // a derived key keeps this use separate from link encryption
+        HMACSHA256.HashData(derivedKey, id, fullMac);
+        fullMac[..MacBytes].CopyTo(mac);
     }
 }

@@ -3,9 +3,9 @@ using Membership.Daemon.Configuration;
 namespace Membership.Daemon.Problems;
 
 /// <summary>Caches the metadata of the configured fence agents. The metadata is read in the background, so that status requests never wait for an agent.</summary>
-/// <param name="ask">Runs one agent to get its metadata, with a timeout.</param>
+/// <param name="queryAgent">Runs one agent to get its metadata, with a timeout.</param>
 /// <param name="time">The clock that determines when a cached result expires.</param>
-internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProvider time)
+internal sealed class AgentCatalog(Func<string, Task<AgentQueryResult>> queryAgent, TimeProvider time)
 {
     /// <summary>The interval at which metadata is refreshed, because an agent may be upgraded while the daemon runs.</summary>
     public static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
@@ -14,11 +14,11 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
     public static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, (Task<AgentAnswer> Task, long At)> _queries = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, AgentAnswer> _answers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (Task<AgentQueryResult> Task, long At)> _queries = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, AgentQueryResult> _answers = new(StringComparer.Ordinal);
 
-    /// <summary>The number of agents whose latest query has completed. When it changes, <see cref="Take"/> has new results.</summary>
-    public int Answered
+    /// <summary>The number of agents whose latest query has completed. When it changes, <see cref="GetResults"/> has new results.</summary>
+    public int CompletedCount
     {
         get
         {
@@ -27,7 +27,7 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
     }
 
     /// <summary>Returns the results so far and starts the queries that are due. Rethrows the exception of a failed query.</summary>
-    public IReadOnlyDictionary<string, AgentAnswer> Take(ClusterConfiguration configuration)
+    public IReadOnlyDictionary<string, AgentQueryResult> GetResults(ClusterConfiguration configuration)
     {
         var agents = configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level)
             .Select(static device => device.Agent);
@@ -35,15 +35,15 @@ internal sealed class AgentCatalog(Func<string, Task<AgentAnswer>> ask, TimeProv
         {
             foreach (var agent in agents.Distinct())
             {
-                if (!_queries.TryGetValue(agent, out var query)) _queries[agent] = query = (ask(agent), time.GetTimestamp());
+                if (!_queries.TryGetValue(agent, out var query)) _queries[agent] = query = (queryAgent(agent), time.GetTimestamp());
                 if (!query.Task.IsCompleted) continue;
                 var answer = query.Task.GetAwaiter().GetResult();
                 // A single failure, such as a timeout under load, does not discard metadata that the agent returned earlier.
                 if (answer.Metadata is not null || !_answers.ContainsKey(agent)) _answers[agent] = answer;
                 if (time.GetElapsedTime(query.At) >= (answer.Metadata is null ? RetryAfter : RefreshAfter))
-                    _queries[agent] = (ask(agent), time.GetTimestamp());
+                    _queries[agent] = (queryAgent(agent), time.GetTimestamp());
             }
-            return new Dictionary<string, AgentAnswer>(_answers, StringComparer.Ordinal);
+            return new Dictionary<string, AgentQueryResult>(_answers, StringComparer.Ordinal);
         }
     }
 }

@@ -8,51 +8,51 @@ namespace Membership.Daemon.Problems;
 internal static class FenceProblems
 {
     /// <summary>Returns the fencing and watchdog problems.</summary>
-    public static IEnumerable<Problem> Of(ProblemFacts facts)
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
-        if (Watchdog(facts) is { } watchdog) yield return watchdog;
-        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { RulesNumber: >= PowerPlan.FirstRules }) yield break;
-        if (Missing(facts, state) is { } missing) yield return missing;
+        if (DetectUnusableWatchdog(facts) is { } watchdog) yield return watchdog;
+        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= PowerPlan.FirstRules }) yield break;
+        if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
         foreach (var machine in state.Machines)
         {
             var name = facts.NameOf(machine.Node);
-            if (Device(facts, machine, name) is { } device) yield return device;
+            if (DetectUnresponsiveDevices(facts, machine, name) is { } device) yield return device;
             if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
                 yield return new Problem(ProblemKind.FenceLimit, name, $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.", "Find out why the node fails each time it comes back, before you let it rejoin.") { Command = "mbr fence history" };
-            if (Going(facts, state, machine, name) is { } going) yield return going;
+            if (DescribeFencingInProgress(facts, state, machine, name) is { } inProgress) yield return inProgress;
         }
     }
 
     /// <summary>Reports unresponsive fence devices before they are needed.</summary>
     /// <remarks>A missing node is skipped unless it is being powered on: its BMC is often down too, and the resources that wait for it report that.</remarks>
-    private static Problem? Device(ProblemFacts facts, MachineState machine, string name)
+    private static Problem? DetectUnresponsiveDevices(ProblemFacts facts, MachineState machine, string name)
     {
-        if (IsMissing(facts, machine.Node)) return machine.IsStarting ? SomeFaulty(facts, machine, name) : null;
-        var silent = machine.Means.Where(static means => !means.Value.Answers).ToList();
-        if (silent.Count == 0) return SomeFaulty(facts, machine, name);
-        var first = facts.NameOf(silent[0].Key);
-        var others = Names.Of([.. silent.Select(means => facts.NameOf(means.Key))]);
+        if (IsMissing(facts, machine.Node)) return machine.IsStarting ? DetectFaultyDevice(facts, machine, name) : null;
+        var unresponsive = machine.Means.Where(static means => !means.Value.Answers).ToList();
+        if (unresponsive.Count == 0) return DetectFaultyDevice(facts, machine, name);
+        var first = facts.NameOf(unresponsive[0].Key);
+        var others = Names.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
-            ProblemKind.FenceDevice, name, $"The fence devices of {name} do not respond to {others}: {facts.Sentences.WithNames(silent[0].Value.Reason).TrimEnd('.')}.",
+            ProblemKind.FenceDevice, name, $"The fence devices of {name} do not respond to {others}: {facts.Formatter.WithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
             $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator confirms that it is down.")
-        { Command = $"mbr fence test {name}", On = first };
+        { Command = $"mbr fence test {name}", RunOnNode = first };
     }
 
     /// <summary>Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a reload is ignored.</summary>
-    private static Problem? SomeFaulty(ProblemFacts facts, MachineState machine, string name)
+    private static Problem? DetectFaultyDevice(ProblemFacts facts, MachineState machine, string name)
     {
         var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
-        if (!isCurrent || !facts.SilentDevices.TryGetValue(name, out var reason)) return null;
+        if (!isCurrent || !facts.UnresponsiveDevices.TryGetValue(name, out var reason)) return null;
         var text = $"A fence device of {name} failed a check from {facts.Self.Name}: {reason.TrimEnd('.')}.";
-        var next = machine.IsStarting
+        var nextStep = machine.IsStarting
             ? $"Power may not be restored to {name}. Fix the device or switch it on, then test it again."
             : "Fix the device or switch it on, then test it again.";
-        return new(ProblemKind.FenceDevice, name, text, next) { Command = $"mbr fence test {name}", On = facts.Self.Name, IsOwn = true };
+        return new(ProblemKind.FenceDevice, name, text, nextStep) { Command = $"mbr fence test {name}", RunOnNode = facts.Self.Name, IsObservedLocally = true };
     }
 
-    private static Problem? Going(ProblemFacts facts, FailoverState state, MachineState machine, string name)
+    private static Problem? DescribeFencingInProgress(ProblemFacts facts, FailoverState state, MachineState machine, string name)
     {
-        if (machine.Shooter is { } shooter) return new Problem(ProblemKind.FenceRunning, name, $"{facts.NameOf(shooter)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
+        if (machine.Shooter is { } executor) return new Problem(ProblemKind.FenceRunning, name, $"{facts.NameOf(executor)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
         if (!IsMissing(facts, machine.Node))
         {
             return machine.IsWantedOff
@@ -61,28 +61,28 @@ internal static class FenceProblems
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.GoneForGood.Contains(machine.Node) || machine.IsStarting) return null;
-        var by = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
-        return by is null ? null : new Problem(ProblemKind.MachineOff, name, $"{name} was fenced by {by} and stays powered off.", "Power it on again once it is repaired.") { Command = $"mbr fence on {name}" };
+        var initiator = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
+        return initiator is null ? null : new Problem(ProblemKind.MachineOff, name, $"{name} was fenced by {initiator} and stays powered off.", "Power it on again once it is repaired.") { Command = $"mbr fence on {name}" };
     }
 
     /// <summary>Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change fixes all of them.</summary>
-    private static Problem? Missing(ProblemFacts facts, FailoverState state)
+    private static Problem? DetectMissingFencing(ProblemFacts facts, FailoverState state)
     {
         var exclusive = state.Resources.Where(resource => resource is { Spec.Exclusive: true, IsStopped: false } && facts.Configuration.Nodes.Count(node => MayRun(resource.Spec, node)) > 1).Select(static resource => resource.Spec).ToList();
-        var bare = facts.Configuration.Nodes
+        var unprotectedNodes = facts.Configuration.Nodes
             .Where(node => exclusive.Exists(spec => MayRun(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
             .Where(node => !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
             .Where(node => node.Fence.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
-        if (bare.Count == 0) return null;
-        var (have, one) = bare.Count == 1 ? ("has", "it") : ("have", "one of them");
+        if (unprotectedNodes.Count == 0) return null;
+        var (have, one) = unprotectedNodes.Count == 1 ? ("has", "it") : ("have", "one of them");
         return new Problem(
             ProblemKind.FenceMissing, facts.Configuration.Cluster,
-            $"{Names.Of(bare)} {have} no fence device and no usable watchdog. If {one} is lost, {Names.Of([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
+            $"{Names.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. If {one} is lost, {Names.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
             "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
-    private static bool MayRun(ResourceSpec spec, NodeConfiguration node) => !node.IsListener && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
+    private static bool MayRun(ResourceSpec spec, NodeConfiguration node) => !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
 
     private static bool IsAlone(ProblemFacts facts, NodeId node) =>
         facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;
@@ -90,11 +90,11 @@ internal static class FenceProblems
     private static bool IsMissing(ProblemFacts facts, NodeId node) => facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;
 
     /// <summary>Reports a configured watchdog that the cluster cannot rely on for self-fencing.</summary>
-    private static Problem? Watchdog(ProblemFacts facts)
+    private static Problem? DetectUnusableWatchdog(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null || facts.Keeper is not { Answers: true, Watchdog: { WatchdogMs: 0 } said }
+        return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null || facts.Keeper is not { IsResponding: true, Watchdog: { WatchdogMs: 0 } watchdogStatus }
             ? null
-            : new Problem(ProblemKind.Watchdog, self, $"The watchdog of {self} cannot be used for self-fencing: {said.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsOwn = true };
+            : new Problem(ProblemKind.Watchdog, self, $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
     }
 }

@@ -7,34 +7,34 @@ namespace Membership.Daemon.Problems;
 internal static class FenceSetupProblems
 {
     /// <summary>Returns the fence device configuration problems. Measured power-off times come first, so that they replace an estimate for the same node.</summary>
-    public static IEnumerable<Problem> Of(ProblemFacts facts) => [.. SlowPowerOffs(facts), .. Findings(facts)];
+    public static IEnumerable<Problem> Detect(ProblemFacts facts) => [.. DetectSlowPowerOffs(facts), .. DetectUnsafeSettings(facts)];
 
-    private static IEnumerable<Problem> SlowPowerOffs(ProblemFacts facts)
+    private static IEnumerable<Problem> DetectSlowPowerOffs(ProblemFacts facts)
     {
         foreach (var node in facts.Configuration.Nodes.Where(static node => node.Fence.Count > 0))
         {
-            if (!facts.LatePowerOffs.TryGetValue(node.Name, out var took) || took <= node.OffWithin) continue;
+            if (!facts.LatePowerOffs.TryGetValue(node.Name, out var took) || took <= node.MaxFencingTime) continue;
             yield return new Problem(
                 ProblemKind.FenceTimeout, node.Name,
-                $"A fence device of {node.Name} was slower than its limit of {Units.Text(node.OffWithin)}: {node.Name} was still on "
+                $"A fence device of {node.Name} was slower than its limit of {Units.Format(node.MaxFencingTime)}: {node.Name} was still on "
                 + $"at the end of a fencing attempt, and was found off {(long)Math.Ceiling(took.TotalSeconds)}s after its start.",
-                FenceReview.TimeoutRemedy(PowerOffTime.Usual with { Switch = took }))
-            { IsOwn = true };
+                FenceReview.TimeoutRemedy(PowerOffTime.Typical with { Switch = took }))
+            { IsObservedLocally = true };
         }
     }
 
     /// <summary>Converts the findings of the fence configuration review to problems. Nodes with the same finding share one problem, named after the first node.</summary>
-    private static IEnumerable<Problem> Findings(ProblemFacts facts) =>
-        from finding in FenceReview.Of(facts.Configuration, facts.Machine.Agents, facts.Machine.IsFileExposed)
+    private static IEnumerable<Problem> DetectUnsafeSettings(ProblemFacts facts) =>
+        from finding in FenceReview.Review(facts.Configuration, facts.Host.Agents, facts.Host.IsFileExposed)
         group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same
         let nodes = same.Distinct().ToList()
-        let owner = nodes.Count == 1 ? nodes[0] : $"each of {Names.Of(nodes)}"
-        select new Problem(KindOf(same.Key.Risk), nodes[0], $"A fence device of {owner} {same.Key.Text}.", same.Key.Remedy)
+        let owner = nodes.Count == 1 ? nodes[0] : $"each of {Names.Join(nodes)}"
+        select new Problem(ToProblemKind(same.Key.Risk), nodes[0], $"A fence device of {owner} {same.Key.Text}.", same.Key.Remedy)
         {
             Command = "mbr config check",
         };
 
-    private static ProblemKind KindOf(FenceRisk risk) => risk switch
+    private static ProblemKind ToProblemKind(FenceRisk risk) => risk switch
     {
         FenceRisk.Timeout => ProblemKind.FenceTimeout,
         FenceRisk.FalseOff => ProblemKind.FenceUnsafe,

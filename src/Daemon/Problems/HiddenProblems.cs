@@ -9,36 +9,36 @@ internal sealed class HiddenProblems
     public const int Max = 256;
 
     /// <summary>How long an expired entry is kept, in milliseconds. An entry that unhides a problem must outlive any redelivery of the entry that it overrides.</summary>
-    private static readonly long Remembered = (long)TimeSpan.FromDays(1).TotalMilliseconds;
+    private static readonly long RetentionMs = (long)TimeSpan.FromDays(1).TotalMilliseconds;
 
-    private readonly Dictionary<string, HiddenProblem> _words = [];
+    private readonly Dictionary<string, HiddenProblem> _entries = [];
 
     /// <summary>All retained entries, including recently expired ones that still override older entries.</summary>
-    public IReadOnlyCollection<HiddenProblem> Words => _words.Values;
+    public IReadOnlyCollection<HiddenProblem> Entries => _entries.Values;
 
     /// <summary>Applies a hide command given on this node. The entry gets a later timestamp than the known one, even if another node's clock is ahead.</summary>
-    public void Say(string id, TimeSpan length, DateTimeOffset now)
+    public void Hide(string id, TimeSpan duration, DateTimeOffset now)
     {
-        var said = Math.Max(now.ToUnixTimeMilliseconds(), _words.TryGetValue(id, out var known) ? known.SaidUnixMs + 1 : 0);
-        Take(new HiddenProblem { Id = id, SaidUnixMs = said, UntilUnixMs = (now + length).ToUnixTimeMilliseconds() });
+        var timestamp = Math.Max(now.ToUnixTimeMilliseconds(), _entries.TryGetValue(id, out var known) ? known.SaidUnixMs + 1 : 0);
+        Merge(new HiddenProblem { Id = id, SaidUnixMs = timestamp, UntilUnixMs = (now + duration).ToUnixTimeMilliseconds() });
     }
 
     /// <summary>Merges an entry. Returns false if the same or a later entry is already known.</summary>
-    public bool Take(HiddenProblem word)
+    public bool Merge(HiddenProblem entry)
     {
-        if (_words.TryGetValue(word.Id, out var known) && known.SaidUnixMs >= word.SaidUnixMs) return false;
-        _words[word.Id] = word;
-        if (_words.Count > Max) _words.Remove(_words.Values.MinBy(static each => each.UntilUnixMs)!.Id);   // not null: the dictionary is not empty
+        if (_entries.TryGetValue(entry.Id, out var known) && known.SaidUnixMs >= entry.SaidUnixMs) return false;
+        _entries[entry.Id] = entry;
+        if (_entries.Count > Max) _entries.Remove(_entries.Values.MinBy(static each => each.UntilUnixMs)!.Id);   // not null: the dictionary is not empty
         return true;
     }
 
     /// <summary>Returns how much longer a problem stays hidden, or zero if it is not hidden.</summary>
-    public TimeSpan Left(string id, DateTimeOffset now) =>
-        _words.TryGetValue(id, out var word) && word.UntilUnixMs > now.ToUnixTimeMilliseconds() ? TimeSpan.FromMilliseconds(word.UntilUnixMs - now.ToUnixTimeMilliseconds()) : TimeSpan.Zero;
+    public TimeSpan GetRemainingTime(string id, DateTimeOffset now) =>
+        _entries.TryGetValue(id, out var entry) && entry.UntilUnixMs > now.ToUnixTimeMilliseconds() ? TimeSpan.FromMilliseconds(entry.UntilUnixMs - now.ToUnixTimeMilliseconds()) : TimeSpan.Zero;
 
     /// <summary>Removes the entries that expired longer ago than the retention period.</summary>
-    public void Forget(DateTimeOffset now)
+    public void RemoveExpired(DateTimeOffset now)
     {
-        foreach (var over in _words.Values.Where(word => Math.Max(word.UntilUnixMs, word.SaidUnixMs) + Remembered < now.ToUnixTimeMilliseconds()).ToList()) _words.Remove(over.Id);
+        foreach (var expired in _entries.Values.Where(entry => Math.Max(entry.UntilUnixMs, entry.SaidUnixMs) + RetentionMs < now.ToUnixTimeMilliseconds()).ToList()) _entries.Remove(expired.Id);
     }
 }

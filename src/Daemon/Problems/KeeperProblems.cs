@@ -6,53 +6,53 @@ namespace Membership.Daemon.Problems;
 /// <summary>Detects nodes on which services cannot start, and reports why.</summary>
 internal static class KeeperProblems
 {
-    private const string Restart = "systemctl restart membership-keeper";
+    private const string RestartCommand = "systemctl restart membership-keeper";
 
-    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="Resources.LookoutOrders"/>).</summary>
-    public static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(32);
+    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="Resources.UnmanagedResourceScanner"/>).</summary>
+    public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
 
     /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
-    public static IEnumerable<Problem> Of(ProblemFacts facts)
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
         if (facts.Resources?.State is { IsPrimary: true, Resources.Count: > 0 } state)
         {
             foreach (var node in state.WithoutKeeper.Select(facts.NameOf))
-                yield return new Problem(ProblemKind.KeeperMissing, node, $"The keeper on {node} is not responding. No service can start on or move to that node.", $"Start membership-keeper on {node}.") { Command = Restart, On = node };
+                yield return new Problem(ProblemKind.KeeperMissing, node, $"The keeper on {node} is not responding. No service can start on or move to that node.", $"Start membership-keeper on {node}.") { Command = RestartCommand, RunOnNode = node };
             foreach (var node in state.Standby.Where(node => facts.Configuration.Find(node) is not null).Select(facts.NameOf))
                 yield return new Problem(ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.", "Bring the node online to let it run services again.") { Command = $"mbr node online {node}" };
         }
 
-        foreach (var problem in Sections(facts)) yield return problem;
+        foreach (var problem in DetectSectionMismatch(facts)) yield return problem;
 
-        if (facts.Keeper is { Answers: true, Version: var version } && version != DaemonVersion.Text)
-            yield return new Problem(ProblemKind.KeeperVersion, self, $"The keeper on {self} runs version {Printable.Value(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.", $"Restart membership-keeper on {self}. Its services keep running.") { Command = Restart, On = self, IsOwn = true };
-        if (facts.Keeper is { Version: not null, Silence: { } silence } && silence > SilentAfter)
-            yield return new Problem(ProblemKind.KeeperMissing, self, ProblemLevel.Critical, $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.", $"Restart membership-keeper on {self}.") { Command = Restart, On = self, IsOwn = true };
-        foreach (var remark in facts.Keeper?.Remarks ?? []) yield return Of(remark, self);
+        if (facts.Keeper is { IsResponding: true, Version: var version } && version != DaemonVersion.Text)
+            yield return new Problem(ProblemKind.KeeperVersion, self, $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.", $"Restart membership-keeper on {self}. Its services keep running.") { Command = RestartCommand, RunOnNode = self, IsObservedLocally = true };
+        if (facts.Keeper is { Version: not null, TimeSinceLastMessage: { } silence } && silence > FrozenAfter)
+            yield return new Problem(ProblemKind.KeeperMissing, self, ProblemLevel.Critical, $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.", $"Restart membership-keeper on {self}.") { Command = RestartCommand, RunOnNode = self, IsObservedLocally = true };
+        foreach (var finding in facts.Keeper?.Findings ?? []) yield return FromFinding(finding, self);
     }
 
     /// <summary>Reports mismatched resources sections. A section becomes active only when all members have it, and no service runs until the first one is active.</summary>
-    private static IEnumerable<Problem> Sections(ProblemFacts facts)
+    private static IEnumerable<Problem> DetectSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, Differing: { Count: > 0 } differing } state) return [];
-        return state.Section > 0 ? differing.Select(node => SectionDiffers(facts.NameOf(node)))
-            : [SectionDiffers(facts.Configuration.Cluster) with { Level = ProblemLevel.Critical, Text = $"No services are running, because the resources sections in the configuration files of {Names.Of([.. differing.Select(facts.NameOf)])} differ." }];
+        return state.Section > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
+            : [CreateSectionMismatchProblem(facts.Configuration.Cluster) with { Level = ProblemLevel.Critical, Text = $"No services are running, because the resources sections in the configuration files of {Names.Join([.. differing.Select(facts.NameOf)])} differ." }];
     }
 
     /// <summary>Converts a keeper's finding about a service on its node to a problem. Each node reports its own findings.</summary>
-    private static Problem Of(SeenRemark remark, string self)
+    private static Problem FromFinding(ScanWarning finding, string self)
     {
-        var text = $"{remark.Name} on {self}: {remark.Text.TrimEnd('.')}.";
-        return (remark.Kind == "claimed"
-            ? new Problem(ProblemKind.ResourceElsewhere, remark.Name, text, "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
-            : new Problem(ProblemKind.StartsByItself, $"{remark.Name}:{self}", text, $"Disable its automatic start on {self}. Only the cluster should start this service."))
+        var text = $"{finding.Name} on {self}: {finding.Text.TrimEnd('.')}.";
+        return (finding.Kind == "claimed"
+            ? new Problem(ProblemKind.AddressConflict, finding.Name, text, "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
+            : new Problem(ProblemKind.StartsByItself, $"{finding.Name}:{self}", text, $"Disable its automatic start on {self}. Only the cluster should start this service."))
             with
-        { Command = remark.Command, On = self, IsOwn = true };
+        { Command = finding.Command, RunOnNode = self, IsObservedLocally = true };
     }
 
     /// <summary>Creates the problem for a node whose configuration file has a different resources section from the active one.</summary>
-    public static Problem SectionDiffers(string node) => new(
+    public static Problem CreateSectionMismatchProblem(string node) => new(
         ProblemKind.ResourcesDiffer, node, $"The resources section in the configuration file of {node} differs from the active configuration.", "Copy the correct file to all nodes, then reload the configuration.")
     { Command = "mbr config reload" };
 }

@@ -9,29 +9,29 @@ internal static class LinkProblems
     private const int DatagramBytesExpected = 1372;
 
     /// <summary>Returns the problems with links that are down, are one-way or have a low MTU.</summary>
-    public static IEnumerable<Problem> Of(ProblemFacts facts)
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring) yield break;
         foreach (var peer in ring.Peers.Where(static peer => peer.Links.Any(static link => link.State == LinkState.Up)))
         {
             foreach (var link in peer.Links)
             {
-                if (link.State != LinkState.Up) yield return Broken(facts.Self.Name, facts.NameOf(peer.Node), link);
-                else if (link.DatagramBytes is > 0 and < DatagramBytesExpected) yield return Narrow(facts.Self.Name, facts.NameOf(peer.Node), link);
+                if (link.State != LinkState.Up) yield return CreateLinkDownProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
+                else if (link.DatagramBytes is > 0 and < DatagramBytesExpected) yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
             }
         }
     }
 
-    private static Problem Broken(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkDown, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {How(self, peer, link)}.",
+    private static Problem CreateLinkDownProblem(string self, string peer, LinkStatus link) => new(
+        ProblemKind.LinkDown, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
         link.State == LinkState.Down ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes." : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
-    { IsOwn = true };
+    { IsObservedLocally = true };
 
-    private static string How(string self, string peer, LinkStatus link) => link.State == LinkState.Down ? "down"
+    private static string DescribeLinkState(string self, string peer, LinkStatus link) => link.State == LinkState.Down ? "down"
         : link.Hears ? $"one-way: {peer} receives no packets from {self}, but {self} receives packets from {peer}"
         : $"one-way: {self} receives no packets from {peer}, but {peer} receives packets from {self}";
 
-    private static Problem Narrow(string self, string peer, LinkStatus link) => new(
+    private static Problem CreateLowMtuProblem(string self, string peer, LinkStatus link) => new(
         ProblemKind.LinkNarrow, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.DatagramBytes} bytes.", "Check for a tunnel or a wrong MTU on the path.")
-    { IsOwn = true };
+    { IsObservedLocally = true };
 }

@@ -4,33 +4,33 @@ namespace Membership.Daemon.Problems;
 
 /// <summary>An immutable description of a problem that a detector found.</summary>
 /// <param name="Kind">The kind of problem.</param>
-/// <param name="About">The name of the affected node, link or resource.</param>
+/// <param name="Subject">The name of the affected node, link or resource.</param>
 /// <param name="Level">The severity, which is one of the levels that the kind allows.</param>
 /// <param name="Text">A short message that states what is wrong and on which node.</param>
-/// <param name="Next">A short message that states what the operator should do, or what will happen automatically.</param>
-internal sealed record Problem(ProblemKind Kind, string About, ProblemLevel Level, string Text, string Next)
+/// <param name="NextStep">A short message that states what the operator should do, or what will happen automatically.</param>
+internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Level, string Text, string NextStep)
 {
     /// <summary>Creates a problem with the default level of its kind.</summary>
-    public Problem(ProblemKind kind, string about, string text, string next)
-        : this(kind, about, kind.Levels[0], text, next)
+    public Problem(ProblemKind kind, string subject, string text, string nextStep)
+        : this(kind, subject, kind.Levels[0], text, nextStep)
     {
     }
 
     /// <summary>The problem's id. It stays the same while the problem lasts, even if numbers in the message change.</summary>
-    public string Id => $"{Kind.Name}:{About}";
+    public string Id => $"{Kind.Name}:{Subject}";
 
     /// <summary>A ready-to-run shell command for the next step, or empty if no command helps.</summary>
     public string Command { get; init; } = "";
 
     /// <summary>The name of the node on which to run the command, or empty for any node.</summary>
-    public string On { get; init; } = "";
+    public string RunOnNode { get; init; } = "";
 
     /// <summary>How long the problem has lasted, if the detector knows. If null, the time since it was first detected is used.</summary>
-    public TimeSpan? Lasted { get; init; }
+    public TimeSpan? Duration { get; init; }
 
     /// <summary>The duration after which the problem becomes critical, or null if it never escalates.</summary>
     public TimeSpan? CriticalAfter { get; init; }
 
     /// <summary>True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence over that of nodes that only infer it.</summary>
-    public bool IsOwn { get; init; }
+    public bool IsObservedLocally { get; init; }
 }

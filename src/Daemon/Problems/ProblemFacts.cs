@@ -16,27 +16,27 @@ namespace Membership.Daemon.Problems;
 /// <param name="Quorum">The current quorum state, or null before the first one is computed.</param>
 /// <param name="Resources">The resource state, or null while it is unknown.</param>
 /// <param name="Process">Measurements of this process and its host.</param>
-/// <param name="Sentences">Formats quorum messages and replaces node ids in them with node names.</param>
+/// <param name="Formatter">Formats quorum messages and replaces node ids in them with node names.</param>
 internal sealed record ProblemFacts(
-    ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, KnownResources? Resources, ProcessSample Process, ProtoQuorum Sentences)
+    ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, ResourceSnapshot? Resources, ProcessSample Process, ProtoQuorum Formatter)
 {
     /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
-    public MachineFacts Machine { get; init; } = MachineFacts.Well;
+    public HostFacts Host { get; init; } = HostFacts.Healthy;
 
     /// <summary>The state of the local keeper, or null if this node needs no keeper.</summary>
     public KeeperFacts? Keeper { get; init; }
 
     /// <summary>The names of the changed settings in the configuration file that take effect only after a daemon restart.</summary>
-    public IReadOnlyList<string> WaitsForRestart { get; init; } = [];
+    public IReadOnlyList<string> SettingsAwaitingRestart { get; init; } = [];
 
     /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
-    public bool IsFileUnread { get; init; }
+    public bool IsReloadNeeded { get; init; }
 
     /// <summary>How far each other member's clock is ahead of the local clock.</summary>
-    public IReadOnlyDictionary<NodeId, TimeSpan> Clocks { get; init; } = new Dictionary<NodeId, TimeSpan>();
+    public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets { get; init; } = new Dictionary<NodeId, TimeSpan>();
 
     /// <summary>By node name: the error, if some but not all of that node's fence devices failed to respond to this node's last query.</summary>
-    public IReadOnlyDictionary<string, string> SilentDevices { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> UnresponsiveDevices { get; init; } = new Dictionary<string, string>();
 
     /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
     public IReadOnlyDictionary<string, TimeSpan> LatePowerOffs { get; init; } = new Dictionary<string, TimeSpan>();
@@ -45,43 +45,43 @@ internal sealed record ProblemFacts(
     public bool AllowsFaults { get; init; }
 
     /// <summary>The connectivity between nodes, or null if the ring thread has never responded.</summary>
-    public Contacts? Contacts { get; } = Ring is null ? null : new Contacts(Ring, Self.Id);
+    public ConnectivityMatrix? Connectivity { get; } = Ring is null ? null : new ConnectivityMatrix(Ring, Self.Id);
 
     /// <summary>Returns the name of a node, or its id if it is no longer in the configuration.</summary>
     public string NameOf(NodeId node) => Configuration.Nodes.FirstOrDefault(each => each.Id == node)?.Name ?? $"node {node}";
 }
 
 /// <summary>The known state of the local keeper.</summary>
-/// <param name="Answers">True if the keeper responds.</param>
+/// <param name="IsResponding">True if the keeper responds.</param>
 /// <param name="Version">The version that the keeper reported. Null for older keepers, which report none.</param>
-internal sealed record KeeperFacts(bool Answers, string? Version)
+internal sealed record KeeperFacts(bool IsResponding, string? Version)
 {
     /// <summary>The time since the keeper's last message, or null if it is not connected.</summary>
-    public TimeSpan? Silence { get; init; }
+    public TimeSpan? TimeSinceLastMessage { get; init; }
 
     /// <summary>The conflicts with services on this host that the keeper found in its last scan.</summary>
-    public IReadOnlyList<SeenRemark> Remarks { get; init; } = [];
+    public IReadOnlyList<ScanWarning> Findings { get; init; } = [];
 
     /// <summary>The keeper's latest watchdog status, or null if it has reported none.</summary>
-    public KeeperEvent.Guarded? Watchdog { get; init; }
+    public KeeperEvent.WatchdogStatus? Watchdog { get; init; }
 }
 
-/// <summary>The facts about this host that <see cref="MachineLook"/> collects.</summary>
+/// <summary>The facts about this host that <see cref="HostInspector"/> collects.</summary>
 /// <param name="StateDirectory">The daemon's state directory.</param>
-/// <param name="Mistake">The first error in the configuration file on disk, or null if the file is valid.</param>
-/// <param name="Section">The digest of the resources section in the configuration file on disk, or null if the file cannot be read.</param>
+/// <param name="ConfigurationError">The first error in the configuration file on disk, or null if the file is valid.</param>
+/// <param name="ResourcesDigest">The digest of the resources section in the configuration file on disk, or null if the file cannot be read.</param>
 /// <param name="WitnessCertificateLeft">The remaining lifetime of the certificate that authenticates this node to the witness, or null if there is none.</param>
-internal sealed record MachineFacts(string StateDirectory, Mistake? Mistake, ulong? Section, TimeSpan? WitnessCertificateLeft)
+internal sealed record HostFacts(string StateDirectory, ConfigurationError? ConfigurationError, ulong? ResourcesDigest, TimeSpan? WitnessCertificateLeft)
 {
     /// <summary>The effective configuration in the file on disk, as text, or null if the file cannot be read.</summary>
-    public string? Text { get; init; }
+    public string? ConfigurationText { get; init; }
 
     /// <summary>Users other than its owner may read the configuration file.</summary>
     public bool IsFileExposed { get; init; }
 
     /// <summary>The metadata query results of the configured fence agents that have responded, by agent name.</summary>
-    public IReadOnlyDictionary<string, AgentAnswer> Agents { get; init; } = new Dictionary<string, AgentAnswer>();
+    public IReadOnlyDictionary<string, AgentQueryResult> Agents { get; init; } = new Dictionary<string, AgentQueryResult>();
 
     /// <summary>The facts of a host that has no problems.</summary>
-    public static MachineFacts Well { get; } = new("", null, null, null);
+    public static HostFacts Healthy { get; } = new("", null, null, null);
 }

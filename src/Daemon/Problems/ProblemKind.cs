@@ -13,15 +13,15 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
 
     public static readonly ProblemKind NoQuorum = new("no-quorum", Critical);
     public static readonly ProblemKind RingStalled = new("ring-stalled", Critical);
-    public static readonly ProblemKind Forming = new("ring-forming", Warning);
+    public static readonly ProblemKind RingForming = new("ring-forming", Warning);
     public static readonly ProblemKind ResourceDown = new("resource-down", Critical);
     public static readonly ProblemKind ResourceUnknown = new("resource-unknown", Critical);
     public static readonly ProblemKind ResourceMoving = new("resource-moving", Warning, Critical);
-    public static readonly ProblemKind ResourceElsewhere = new("resource-elsewhere", Critical);
+    public static readonly ProblemKind AddressConflict = new("resource-elsewhere", Critical);
     public static readonly ProblemKind ResourceFailures = new("resource-failures", Note, Warning);
     public static readonly ProblemKind ResourceStopped = new("resource-stopped", Note);
     public static readonly ProblemKind ResourceHeld = new("resource-held", Note);
-    public static readonly ProblemKind ResourceBeside = new("resource-beside", Warning);
+    public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
     public static readonly ProblemKind ServedTwice = new("served-twice", Warning);
     public static readonly ProblemKind StartsByItself = new("starts-by-itself", Note);
     public static readonly ProblemKind FenceDevice = new("fence-device", Warning);
@@ -54,7 +54,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind DiskFull = new("disk-full", Warning);
     public static readonly ProblemKind DiskLow = new("disk-low", Warning);
     public static readonly ProblemKind DiskFailing = new("disk-failing", Warning);
-    public static readonly ProblemKind FileMistake = new("file-mistake", Warning);
+    public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
     public static readonly ProblemKind Configuration = new("configuration", Note);
     public static readonly ProblemKind RestartNeeded = new("restart-needed", Note);
     public static readonly ProblemKind ResourcesDiffer = new("resources-differ", Note, Critical);
@@ -68,18 +68,18 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
 
     /// <summary>Returns true if the problem is of this kind.</summary>
-    public bool Is(V1.Problem problem) => KindOf(problem) == Name;
+    public bool Matches(V1.Problem problem) => GetKindName(problem) == Name;
 
     /// <summary>Returns the kind name from a problem's id. This also works for kinds that only a newer version defines.</summary>
-    public static string KindOf(V1.Problem problem) => problem.Id.Split(':')[0];
+    public static string GetKindName(V1.Problem problem) => problem.Id.Split(':')[0];
 
     /// <summary>All problem kinds that this version defines.</summary>
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
-        NoQuorum, RingStalled, Forming, ResourceDown, ResourceUnknown, ResourceMoving, ResourceElsewhere, ResourceFailures, ResourceStopped, ResourceHeld, ResourceBeside, ServedTwice, StartsByItself,
+        NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures, ResourceStopped, ResourceHeld, UnmanagedInstance, ServedTwice, StartsByItself,
         FenceDevice, FenceMissing, FenceRunning, FenceLimit, FenceTimeout, FenceUnsafe, FenceShared, FenceSecret, FenceAfter,
         MachineOff, Watchdog,
         NodeLost, NodeFrozen, NodeDeaf, NodeUnheard, NodeHeldOut, NodeTwins, WrongKey, Standby, KeeperMissing, KeeperVersion, PacketFilter, LinkDown, LinkNarrow, Witness,
-        DiskFull, DiskLow, DiskFailing, FileMistake, Configuration, RestartNeeded, ResourcesDiffer, Certificate, Clock, Upgrade, Versions, Stalls, ClientSlow, FaultInjection, ReportUnreadable,
+        DiskFull, DiskLow, DiskFailing, ConfigurationFileError, Configuration, RestartNeeded, ResourcesDiffer, Certificate, Clock, Upgrade, Versions, Stalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

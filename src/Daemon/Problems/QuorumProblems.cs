@@ -7,37 +7,37 @@ namespace Membership.Daemon.Problems;
 internal static class QuorumProblems
 {
     /// <summary>Returns the ring, quorum, upgrade and witness problems.</summary>
-    public static IEnumerable<Problem> Of(ProblemFacts facts)
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
         if (facts.Ring is null || !facts.IsFresh)
             yield return new Problem(ProblemKind.RingStalled, self, $"The daemon's main (ring) thread on {self} is not responding. The status shown is the last known state.", "Check for high load, swapping or a paused virtual machine. If this persists, the service manager restarts membershipd.");
         else if (facts.Ring.State != TotemState.Operational)
-            yield return new Problem(ProblemKind.Forming, self, $"{self} is forming a new membership. Messages and changes are delayed.", "This normally takes less than a second. If it persists or keeps happening, check the network links.");
+            yield return new Problem(ProblemKind.RingForming, self, $"{self} is forming a new membership. Messages and changes are delayed.", "This normally takes less than a second. If it persists or keeps happening, check the network links.");
         if (facts.Quorum is not { } quorum) yield break;
         if (quorum.IsQuorate && facts.Resources?.State is { IsPrimary: false, Resources.Count: > 0 })
-            yield return new Problem(ProblemKind.Forming, facts.Configuration.Cluster, "The members are synchronizing their resource state. No service is started or moved until they finish.", "This normally takes less than a second. If it persists, read the daemon's log.");
-        if (!quorum.IsQuorate) yield return NoQuorum(facts, facts.Sentences.Reason(quorum));
-        if (facts.Sentences.UpgradeWaits(quorum) is { Length: > 0 } waits)
-            yield return new Problem(ProblemKind.Upgrade, facts.Configuration.Cluster, quorum.Outdated.Count > 0 ? ProblemLevel.Warning : ProblemLevel.Note, $"Upgrade: {waits}.", "Upgrade all nodes to the same version.");
-        foreach (var problem in Witness(facts, quorum)) yield return problem;
+            yield return new Problem(ProblemKind.RingForming, facts.Configuration.Cluster, "The members are synchronizing their resource state. No service is started or moved until they finish.", "This normally takes less than a second. If it persists, read the daemon's log.");
+        if (!quorum.IsQuorate) yield return CreateNoQuorumProblem(facts, facts.Formatter.FormatReason(quorum));
+        if (facts.Formatter.DescribePendingUpgrade(quorum) is { Length: > 0 } upgradeStatus)
+            yield return new Problem(ProblemKind.Upgrade, facts.Configuration.Cluster, quorum.Outdated.Count > 0 ? ProblemLevel.Warning : ProblemLevel.Note, $"Upgrade: {upgradeStatus}.", "Upgrade all nodes to the same version.");
+        foreach (var problem in DetectWitnessProblems(facts, quorum)) yield return problem;
     }
 
-    private static Problem NoQuorum(ProblemFacts facts, string reason)
+    private static Problem CreateNoQuorumProblem(ProblemFacts facts, string reason)
     {
-        var runs = facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
-        return new Problem(ProblemKind.NoQuorum, facts.Configuration.Cluster, $"This partition has no quorum and {runs}: {reason}.", "The cluster recovers automatically as soon as enough nodes rejoin.");
+        var consequence = facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
+        return new Problem(ProblemKind.NoQuorum, facts.Configuration.Cluster, $"This partition has no quorum and {consequence}: {reason}.", "The cluster recovers automatically as soon as enough nodes rejoin.");
     }
 
-    private static IEnumerable<Problem> Witness(ProblemFacts facts, Membership.Quorum.QuorumState quorum)
+    private static IEnumerable<Problem> DetectWitnessProblems(ProblemFacts facts, Membership.Quorum.QuorumState quorum)
     {
-        if (facts.Configuration.Quorum.Witness is not { } witness || facts.Sentences.WitnessTrouble(quorum) is not { Length: > 0 } trouble) yield break;
-        var isSilent = !facts.Sentences.IsWitnessConnected;
-        yield return new Problem(ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..].Replace("this node", facts.Self.Name, StringComparison.Ordinal)}.", isSilent ? "Start the witness, or check the network path to it." : "Run `mbr quorum status` to see which nodes have the witness's votes.")
+        if (facts.Configuration.Quorum.Witness is not { } witness || facts.Formatter.DescribeWitnessProblem(quorum) is not { Length: > 0 } trouble) yield break;
+        var isDisconnected = !facts.Formatter.IsWitnessConnected;
+        yield return new Problem(ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..].Replace("this node", facts.Self.Name, StringComparison.Ordinal)}.", isDisconnected ? "Start the witness, or check the network path to it." : "Run `mbr quorum status` to see which nodes have the witness's votes.")
         {
-            Command = isSilent ? "systemctl start membership-witness" : "",
-            On = isSilent ? witness.Host : "",
-            IsOwn = true,
+            Command = isDisconnected ? "systemctl start membership-witness" : "",
+            RunOnNode = isDisconnected ? witness.Host : "",
+            IsObservedLocally = true,
         };
     }
 }

@@ -11,31 +11,31 @@ namespace Membership.Daemon.Reconfiguration;
 /// <param name="self">The local node, with the addresses that it has bound.</param>
 /// <param name="current">Receives the configuration that applies from now on.</param>
 /// <param name="reload">Provides the latest file and the keys.</param>
-/// <param name="feed">Signals when the configuration may have changed.</param>
-/// <param name="told">Called with the active configuration after each check.</param>
+/// <param name="signals">Signals when the configuration may have changed.</param>
+/// <param name="onApplied">Called with the active configuration after each check.</param>
 /// <param name="logger">Logs each change.</param>
 internal sealed class ConfigurationFollower(
-    RingHost host, ClusterConfiguration start, NodeConfiguration self, CurrentConfiguration current, ConfigurationReload reload, ConfigurationFeed feed, Action<ClusterConfiguration> told, ILogger logger)
+    RingHost host, ClusterConfiguration start, NodeConfiguration self, CurrentConfiguration current, ConfigurationReload reload, ConfigurationSignals signals, Action<ClusterConfiguration> onApplied, ILogger logger)
 {
-    private static readonly TimeSpan WaitsLongAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan WaitWarningDelay = TimeSpan.FromSeconds(3);
 
     private readonly ClusterConfiguration _running = current.Value;
-    private string _waits = "";
-    private string _toldWaits = "";
-    private Electorate? _toldInForce;
+    private string _waitReason = "";
+    private string _loggedWaitReason = "";
+    private VoterSet? _loggedActiveVoterSet;
 
     /// <summary>Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any further nodes and addresses that this node needs to reach the cluster.</summary>
     /// <param name="file">This node's configuration file.</param>
     /// <param name="record">The persisted quorum record; null on the first start.</param>
-    /// <param name="why">The reason that the committed configuration cannot be parsed; empty if it can.</param>
-    public static ClusterConfiguration AtStart(ClusterConfiguration file, QuorumRecord? record, out string why)
+    /// <param name="error">The reason that the committed configuration cannot be parsed; empty if it can.</param>
+    public static ClusterConfiguration ResolveStartupConfiguration(ClusterConfiguration file, QuorumRecord? record, out string error)
     {
-        why = "";
-        if (record?.Terms.Electorate is not { Text.Length: > 0 } inForce || SharedText.Apply(file, inForce.Text, out why) is not { } agreed) return file;
+        error = "";
+        if (record?.Voting.VoterSet is not { Text.Length: > 0 } active || CanonicalConfigurationParser.Parse(file, active.Text, out error) is not { } committed) return file;
         var links = file.Nodes[0].Links.Count;
         var addresses = file.Nodes.ToDictionary(static node => node.Id, static node => node.Links);
-        return (agreed with { Nodes = [.. agreed.Nodes.Select(node => node with { Links = addresses.GetValueOrDefault(node.Id) ?? WithLinks(node.Links, links, node.Links) })] })
-            .With(file.Nodes).With(record.Pending.SelectMany(terms => NodesOf(file, terms.Electorate)).Select(node => node with { Links = WithLinks(node.Links, links, node.Links) }));
+        return (committed with { Nodes = [.. committed.Nodes.Select(node => node with { Links = addresses.GetValueOrDefault(node.Id) ?? ResizeLinks(node.Links, links, node.Links) })] })
+            .WithNonVotingNodes(file.Nodes).WithNonVotingNodes(record.Pending.SelectMany(voting => NodesOf(file, voting.VoterSet)).Select(node => node with { Links = ResizeLinks(node.Links, links, node.Links) }));
     }
 
     /// <summary>Applies configuration changes until cancelled or until the ring thread stops.</summary>
@@ -43,13 +43,13 @@ internal sealed class ConfigurationFollower(
     {
         try
         {
-            while (await feed.Changes.WaitToReadAsync(cancellationToken))
+            while (await signals.Changes.WaitToReadAsync(cancellationToken))
             {
-                while (feed.Changes.TryRead(out _)) await FollowAsync(cancellationToken);
-                await TellWaitsAsync(cancellationToken);
+                while (signals.Changes.TryRead(out _)) await FollowAsync(cancellationToken);
+                await LogPersistentWaitAsync(cancellationToken);
             }
         }
-        catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
+        catch (Exception stopped) when (stopped is OperationCanceledException or RingStoppedException)
         {
             // The daemon is shutting down.
         }
@@ -58,74 +58,74 @@ internal sealed class ConfigurationFollower(
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
         var state = await host.QueryAsync(static ring => ring.Node.Configuration, cancellationToken);
-        Tell(state);
+        LogActiveChange(state);
         var local = start with { Quorum = reload.File.Quorum };   // the node-local witness settings come from the latest file
-        if (SharedText.Apply(local, state.InForce.Text, out var why) is not { } inForce)
+        if (CanonicalConfigurationParser.Parse(local, state.Active.Text, out var error) is not { } active)
         {
-            Log.ConfigurationNotUnderstood(logger, self.Name, why);
+            Log.ConfigurationNotUnderstood(logger, self.Name, error);
             return;
         }
 
-        NodeConfiguration[] known = [self, .. state.Coming.SelectMany(electorate => NodesOf(local, electorate)), .. reload.File.Nodes];
-        await host.ActAsync(
+        NodeConfiguration[] known = [self, .. state.Upcoming.SelectMany(voterSet => NodesOf(local, voterSet)), .. reload.File.Nodes];
+        await host.InvokeAsync(
             loop =>
             {
-                var wanted = loop.Node.NodesWanted;
-                var next = OfThisMachine(inForce.With(known.Concat(current.Value.Nodes).Where(node => wanted.Contains(node.Id)))).WithPowerOf(reload.File);
+                var wanted = loop.Node.RequiredNodes;
+                var next = KeepRestartOnlySettings(active.WithNonVotingNodes(known.Concat(current.Value.Nodes).Where(node => wanted.Contains(node.Id)))).WithFencingFrom(reload.File);
                 if (!IsSame(next, current.Value)) loop.Reconfigure(next, reload.Keys, current);
             },
             cancellationToken);
-        told(inForce);
+        onApplied(active);
     }
 
     /// <summary>Keeps the running values of the settings that need a restart: message sizes, the link policy, this node's own addresses and the number of links.</summary>
-    private ClusterConfiguration OfThisMachine(ClusterConfiguration configuration) => configuration with
+    private ClusterConfiguration KeepRestartOnlySettings(ClusterConfiguration configuration) => configuration with
     {
         Ring = _running.Ring,
         LinkPolicy = _running.LinkPolicy,
         LinkPriorities = _running.LinkPriorities,
         DatagramBytesMax = _running.DatagramBytesMax,
-        Nodes = [.. configuration.Nodes.Select(node => node with { Links = node.Id == self.Id ? self.Links : WithLinks(node.Links, self.Links.Count, current.Value.Find(node.Id)?.Links ?? node.Links) })],
+        Nodes = [.. configuration.Nodes.Select(node => node with { Links = node.Id == self.Id ? self.Links : ResizeLinks(node.Links, self.Links.Count, current.Value.Find(node.Id)?.Links ?? node.Links) })],
     };
 
-    private static IReadOnlyList<System.Net.IPEndPoint> WithLinks(IReadOnlyList<System.Net.IPEndPoint> links, int count, IReadOnlyList<System.Net.IPEndPoint> before) =>
+    private static IReadOnlyList<System.Net.IPEndPoint> ResizeLinks(IReadOnlyList<System.Net.IPEndPoint> links, int count, IReadOnlyList<System.Net.IPEndPoint> before) =>
         links.Count == count ? links : [.. links.Concat(before.Skip(links.Count)).Concat(Enumerable.Repeat(links[^1], count)).Take(count)];
 
-    private static IEnumerable<NodeConfiguration> NodesOf(ClusterConfiguration local, Electorate? electorate) =>
-        electorate is null ? [] : SharedText.Apply(local, electorate.Text, out _)?.Nodes ?? [];
+    private static IEnumerable<NodeConfiguration> NodesOf(ClusterConfiguration local, VoterSet? voterSet) =>
+        voterSet is null ? [] : CanonicalConfigurationParser.Parse(local, voterSet.Text, out _)?.Nodes ?? [];
 
     private static bool IsSame(ClusterConfiguration left, ClusterConfiguration right) =>
         left.Digest == right.Digest && left.Nodes.Select(Describe).SequenceEqual(right.Nodes.Select(Describe));
 
-    private static string Describe(NodeConfiguration node) => $"{node.Id} {node.Name} {node.IsListener} {string.Join(' ', node.Links)}";
+    private static string Describe(NodeConfiguration node) => $"{node.Id} {node.Name} {node.IsNonVotingMember} {string.Join(' ', node.Links)}";
 
-    private void Tell(ClusterConfigurationState state)
+    private void LogActiveChange(ClusterConfigurationState state)
     {
-        if (_toldInForce is not null && _toldInForce != state.InForce)
-            Log.ConfigurationInForce(logger, self.Name, string.Join(", ", NodesOf(start, state.InForce).Select(static node => node.Name)));
-        _toldInForce = state.InForce;
-        _waits = state.Waits;
+        if (_loggedActiveVoterSet is not null && _loggedActiveVoterSet != state.Active)
+            Log.ConfigurationActivated(logger, self.Name, string.Join(", ", NodesOf(start, state.Active).Select(static node => node.Name)));
+        _loggedActiveVoterSet = state.Active;
+        _waitReason = state.WaitReason;
     }
 
     /// <summary>Logs why the files have not taken effect, if that state persists. Nodes reload one after another, so every change passes through such a state briefly.</summary>
-    private async Task TellWaitsAsync(CancellationToken cancellationToken)
+    private async Task LogPersistentWaitAsync(CancellationToken cancellationToken)
     {
-        if (_waits == _toldWaits) return;
-        if (_waits.Length > 0)
+        if (_waitReason == _loggedWaitReason) return;
+        if (_waitReason.Length > 0)
         {
-            using var lasts = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            lasts.CancelAfter(WaitsLongAfter);
+            using var delay = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            delay.CancelAfter(WaitWarningDelay);
             try
             {
-                await feed.Changes.WaitToReadAsync(lasts.Token);
+                await signals.Changes.WaitToReadAsync(delay.Token);
                 return;
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                Log.ConfigurationWaits(logger, self.Name, QuorumSentence.WithNames(_waits, current.NameOf));
+                Log.ConfigurationNotApplied(logger, self.Name, QuorumMessageText.WithNames(_waitReason, current.NameOf));
             }
         }
 
-        _toldWaits = _waits;
+        _loggedWaitReason = _waitReason;
     }
 }

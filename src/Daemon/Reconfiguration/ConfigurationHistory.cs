@@ -4,11 +4,11 @@ using Membership.Quorum;
 namespace Membership.Daemon.Reconfiguration;
 
 /// <summary>One revision of the cluster's active configuration and its members' files.</summary>
-internal sealed record KnownConfiguration(ClusterConfigurationState State, ulong Revision) : IRevisioned;
+internal sealed record ConfigurationRevision(ClusterConfigurationState State, ulong Revision) : IRevisioned;
 
 /// <summary>Keeps the most recent revisions of the cluster's configuration state.</summary>
-internal sealed class ConfigurationHistory : History<KnownConfiguration>
+internal sealed class ConfigurationHistory : RevisionHistory<ConfigurationRevision>
 {
     /// <summary>Appends a new revision. Called on the ring thread.</summary>
-    public void Add(ClusterConfigurationState state) => Append(new KnownConfiguration(state, NextRevision));
+    public void Add(ClusterConfigurationState state) => Append(new ConfigurationRevision(state, NextRevision));
 }

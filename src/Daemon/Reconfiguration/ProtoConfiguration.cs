@@ -17,15 +17,15 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
     /// <summary>Builds the response, with one entry for each configured or present node in id order.</summary>
     /// <param name="state">The state of the nodes, votes, quorum and timing settings.</param>
     /// <param name="resources">The state of the resources section, which is agreed on separately.</param>
-    public Proto.GetConfigurationResponse Of(ClusterConfigurationState state, FailoverState resources)
+    public Proto.GetConfigurationResponse ToProto(ClusterConfigurationState state, FailoverState resources)
     {
-        var inForce = SharedText.Apply(reload.File, state.InForce.Text, out _) ?? current.Value;
+        var active = CanonicalConfigurationParser.Parse(reload.File, state.Active.Text, out _) ?? current.Value;
         SortedSet<NodeId> members = [.. views.LastRegular?.View.Members.Select(static member => member.Node) ?? []];
-        var response = new Proto.GetConfigurationResponse { Digest = Digest(inForce) };
-        foreach (var node in inForce.Nodes.Select(static node => node.Id).Union(members).Order())
-            response.Files.Add(WithResources(File(node, members.Contains(node), state.Files.FirstOrDefault(file => file.Node == node), state.InForce, inForce), resources));
-        response.Settled = state.Waits.Length == 0 && state.Coming.Count == 0 && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
-        response.State = response.Settled ? "all configuration files match the active configuration" : Sentence(state, resources, response);
+        var response = new Proto.GetConfigurationResponse { Digest = FormatDigest(active) };
+        foreach (var node in active.Nodes.Select(static node => node.Id).Union(members).Order())
+            response.Files.Add(WithResources(ToNodeFile(node, members.Contains(node), state.Files.FirstOrDefault(file => file.Node == node), state.Active, active), resources));
+        response.Settled = state.WaitReason.Length == 0 && state.Upcoming.Count == 0 && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
+        response.State = response.Settled ? "all configuration files match the active configuration" : DescribeUnsettled(state, resources, response);
         return response;
     }
 
@@ -37,10 +37,10 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
         return file;
     }
 
-    private string Sentence(ClusterConfigurationState state, FailoverState resources, Proto.GetConfigurationResponse response)
+    private string DescribeUnsettled(ClusterConfigurationState state, FailoverState resources, Proto.GetConfigurationResponse response)
     {
-        if (state.Waits.Length > 0) return QuorumSentence.WithNames(state.Waits, current.NameOf);
-        if (state.Coming.Count > 0) return "the configuration change is in progress";
+        if (state.WaitReason.Length > 0) return QuorumMessageText.WithNames(state.WaitReason, current.NameOf);
+        if (state.Upcoming.Count > 0) return "the configuration change is in progress";
         string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
         if (old.Length == 0)
         {
@@ -53,21 +53,21 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
         return old.Length == 1 ? $"{old[0]} runs an older version that does not support configuration changes; upgrade it first" : $"{string.Join(", ", old)} run an older version that does not support configuration changes; upgrade them first";
     }
 
-    private Proto.NodeFile File(NodeId node, bool isMember, MemberFile? file, Electorate inForce, ClusterConfiguration shown)
+    private Proto.NodeFile ToNodeFile(NodeId node, bool isMember, MemberFile? file, VoterSet active, ClusterConfiguration activeConfiguration)
     {
-        var answer = new Proto.NodeFile { Node = node.Value, Name = current.NameOrNumberOf(node) };
-        answer.State = !isMember ? Proto.NodeFileState.Absent
+        var result = new Proto.NodeFile { Node = node.Value, Name = current.GetDisplayName(node) };
+        result.State = !isMember ? Proto.NodeFileState.Absent
             : file is null ? Proto.NodeFileState.Old
             : file.Problem.Length > 0 ? Proto.NodeFileState.Unreadable
-            : file.File == inForce ? Proto.NodeFileState.InForce
+            : file.File == active ? Proto.NodeFileState.InForce
             : Proto.NodeFileState.Differs;
-        if (file is null) return answer;
-        answer.Problem = file.Problem;
-        if (SharedText.Apply(reload.File, file.File.Text, out _) is not { } said) return answer;
-        answer.Digest = Digest(said);
-        answer.Differences.Add(ConfigurationDifferences.Between(shown, said));
-        return answer;
+        if (file is null) return result;
+        result.Problem = file.Problem;
+        if (CanonicalConfigurationParser.Parse(reload.File, file.File.Text, out _) is not { } memberConfiguration) return result;
+        result.Digest = FormatDigest(memberConfiguration);
+        result.Differences.Add(ConfigurationDifferences.Compare(activeConfiguration, memberConfiguration));
+        return result;
     }
 
-    private static string Digest(ClusterConfiguration configuration) => configuration.Digest.ToString("x16", CultureInfo.InvariantCulture);
+    private static string FormatDigest(ClusterConfiguration configuration) => configuration.Digest.ToString("x16", CultureInfo.InvariantCulture);
 }

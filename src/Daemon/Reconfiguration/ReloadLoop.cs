@@ -5,22 +5,22 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Reconfiguration;
 
 /// <summary>Reloads the keys, roles and configuration on SIGHUP or on an operator's cluster-wide reload, and logs the result.</summary>
-/// <param name="feed">Signals when to reload.</param>
+/// <param name="signals">Signals when to reload.</param>
 /// <param name="reload">Reads and applies the files.</param>
 /// <param name="logger">Logs the result.</param>
-internal sealed class ReloadLoop(ConfigurationFeed feed, ConfigurationReload reload, ILogger logger)
+internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationReload reload, ILogger logger)
 {
     /// <summary>Handles reload requests until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
-            while (await feed.Reads.WaitToReadAsync(cancellationToken))
+            while (await signals.ReloadRequests.WaitToReadAsync(cancellationToken))
             {
-                while (feed.Reads.TryRead(out _)) Tell(await reload.ApplyAsync(ReadKeys(), cancellationToken));
+                while (signals.ReloadRequests.TryRead(out _)) LogResult(await reload.ApplyAsync(ReadKeys(), cancellationToken));
             }
         }
-        catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
+        catch (Exception stopped) when (stopped is OperationCanceledException or RingStoppedException)
         {
             // The daemon is shutting down.
         }
@@ -29,21 +29,21 @@ internal sealed class ReloadLoop(ConfigurationFeed feed, ConfigurationReload rel
     /// <summary>Reads the key file independently of the configuration file, so that keys can be rotated while the configuration is being edited.</summary>
     private IReadOnlyList<ClusterKey>? ReadKeys()
     {
-        var keys = ConfigurationReload.ReadKeys(reload.KeysFrom, out var mistakes);
-        foreach (var mistake in mistakes) Log.KeysNotReloaded(logger, mistake.ToString());
+        var keys = ConfigurationReload.ReadKeys(reload.KeyFilePath, out var errors);
+        foreach (var error in errors) Log.KeysNotReloaded(logger, error.ToString());
         return keys;
     }
 
-    private void Tell(V1.ReloadResponse read)
+    private void LogResult(V1.ReloadResponse response)
     {
-        foreach (var mistake in read.Mistakes) Log.ConfigurationNotRead(logger, mistake.Message);
-        if (read.Mistakes.Count > 0) return;
+        foreach (var error in response.Mistakes) Log.ConfigurationReloadFailed(logger, error.Message);
+        if (response.Mistakes.Count > 0) return;
         var file = reload.File.File;
-        var (restart, cluster) = (Names(read, needsRestart: true), Names(read, needsRestart: false));
-        Log.ConfigurationRead(logger, file, cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
+        var (restart, cluster) = (ListChangedSettings(response, needsRestart: true), ListChangedSettings(response, needsRestart: false));
+        Log.ConfigurationReloaded(logger, file, cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
         if (restart.Length > 0) Log.ConfigurationNeedsRestart(logger, file, restart);
     }
 
-    private static string Names(V1.ReloadResponse read, bool needsRestart) =>
-        string.Join(", ", read.Differences.Where(difference => difference.NeedsRestart == needsRestart && !difference.What.StartsWith("api.roles.", StringComparison.Ordinal)).Select(static difference => difference.What));
+    private static string ListChangedSettings(V1.ReloadResponse response, bool needsRestart) =>
+        string.Join(", ", response.Differences.Where(difference => difference.NeedsRestart == needsRestart && !difference.What.StartsWith("api.roles.", StringComparison.Ordinal)).Select(static difference => difference.What));
 }

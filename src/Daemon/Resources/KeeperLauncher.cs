@@ -10,10 +10,10 @@ namespace Membership.Daemon.Resources;
 /// <param name="logger">Logs why the keeper could not be started.</param>
 internal sealed class KeeperLauncher(string directory, string node, ILogger logger)
 {
-    private const string Program = "membership-keeper";
+    private const string ExecutableName = "membership-keeper";
 
     private Process? _keeper;
-    private string? _failure;
+    private string? _lastError;
 
     /// <summary>Starts a keeper unless the previously started one is still running. A keeper that finds another one already running exits by itself.</summary>
     public void StartIfNeeded()
@@ -21,23 +21,23 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
         if (_keeper is { HasExited: false }) return;
         _keeper?.Dispose();
         _keeper = null;
-        var start = new ProcessStartInfo(Locate()) { ArgumentList = { "--dir", directory, "--idle-exit" }, WorkingDirectory = "/" };
+        var start = new ProcessStartInfo(FindExecutable()) { ArgumentList = { "--dir", directory, "--idle-exit" }, WorkingDirectory = "/" };
         try
         {
             _keeper = Process.Start(start);
         }
-        catch (Exception refused) when (refused is Win32Exception or IOException)
+        catch (Exception exception) when (exception is Win32Exception or IOException)
         {
-            if (_failure == refused.Message) return;
-            _failure = refused.Message;
-            KeeperSessionLog.NotStarted(logger, node, refused.Message);
+            if (_lastError == exception.Message) return;
+            _lastError = exception.Message;
+            KeeperSessionLog.StartFailed(logger, node, exception.Message);
         }
     }
 
     /// <summary>Returns the path of the keeper executable, which is next to the daemon or in its own build output folder.</summary>
-    private static string Locate()
+    private static string FindExecutable()
     {
-        var beside = Path.Combine(AppContext.BaseDirectory, Program);
-        return File.Exists(beside) ? beside : Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", Program, Program));
+        var adjacentPath = Path.Combine(AppContext.BaseDirectory, ExecutableName);
+        return File.Exists(adjacentPath) ? adjacentPath : Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", ExecutableName, ExecutableName));
     }
 }

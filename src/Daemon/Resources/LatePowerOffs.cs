@@ -21,33 +21,33 @@ internal sealed class LatePowerOffs(TimeProvider time)
     }
 
     /// <summary>Records the keeper's result for a fence device command.</summary>
-    /// <param name="order">The command that was sent to the keeper.</param>
+    /// <param name="command">The command that was sent to the keeper.</param>
     /// <param name="sent">The timestamp at which the command was sent.</param>
     /// <param name="report">The keeper's result.</param>
-    public void Note(KeeperCommand.Power order, long sent, PowerReport report)
+    public void Record(KeeperCommand.Fence command, long sent, FenceDeviceResult report)
     {
         lock (_gate)
         {
-            var node = order.Node;
+            var node = command.Node;
             if (_unconfirmed.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > PowerOffTime.OffWithinMax)
                 _unconfirmed.Remove(node);
-            if (order.Action == PowerAction.On) _unconfirmed.Remove(node);
-            else if (report.State == PowerState.Off) NoteOff(order);
-            else if (order.Action == PowerAction.Off && report is { State: PowerState.On, Silent: null })
+            if (command.Action == PowerAction.On) _unconfirmed.Remove(node);
+            else if (report.State == PowerState.Off) RecordPowerOff(command);
+            else if (command.Action == PowerAction.Off && report is { State: PowerState.On, UnresponsiveDevices: null })
             {
-                var limitMs = order.Levels.SelectMany(static level => level)
+                var limitMs = command.Levels.SelectMany(static level => level)
                     .Select(static device => device.TimeoutMs).DefaultIfEmpty().Min();
                 _unconfirmed.TryAdd(node, new Attempt(sent, time.GetElapsedTime(sent).TotalMilliseconds * 2 >= limitMs));
             }
         }
     }
 
-    private void NoteOff(KeeperCommand.Power order)
+    private void RecordPowerOff(KeeperCommand.Fence command)
     {
         // If the agent returned immediately and a second "off" command worked, the device ignored the first command and is not slow.
-        if (_unconfirmed.Remove(order.Node, out var attempt) && (attempt.HasWaited || order.Action == PowerAction.Status))
-            _late[order.Node] = time.GetElapsedTime(attempt.Sent);
-        else if (order.Action == PowerAction.Off) _late.Remove(order.Node);
+        if (_unconfirmed.Remove(command.Node, out var attempt) && (attempt.HasWaited || command.Action == PowerAction.Status))
+            _late[command.Node] = time.GetElapsedTime(attempt.Sent);
+        else if (command.Action == PowerAction.Off) _late.Remove(command.Node);
     }
 
     /// <summary>A fencing attempt that reached all devices but left the node powered on.</summary>

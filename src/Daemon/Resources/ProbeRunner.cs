@@ -9,27 +9,27 @@ namespace Membership.Daemon.Resources;
 /// <param name="states">Provides the active resource definitions.</param>
 /// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
 /// <param name="time">The clock that schedules the probe rounds.</param>
-internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperProbes keeper, TimeProvider time)
+internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private readonly ProbeRecord _record = new();
+    private readonly ProbeFailureTracker _tracker = new();
 
     /// <summary>Runs the probes periodically until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await keeper.First.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
+            await keeper.FirstConnection.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
             while (true)
             {
                 var probes = (states.Current?.State.Resources ?? []).SelectMany(static resource => resource.Spec.Probes).Distinct().Order(StringComparer.Ordinal).ToList();
-                if (probes.Count > 0 || _record.Failed.Count > 0) await ProbeAsync(probes, cancellationToken);
+                if (probes.Count > 0 || _tracker.Failed.Count > 0) await ProbeAsync(probes, cancellationToken);
                 await Task.Delay(Interval, time, cancellationToken);
             }
         }
-        catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
             // The daemon is stopping.
         }
@@ -37,13 +37,13 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
 
     private async Task ProbeAsync(List<string> probes, CancellationToken cancellationToken)
     {
-        if (!_record.Take(await Task.WhenAll(probes.Select(async probe => (probe, await FailsAsync(probe, cancellationToken)))))) return;
-        var failed = _record.Failed;
-        await host.ActAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
+        if (!_tracker.Update(await Task.WhenAll(probes.Select(async probe => (probe, await FailsAsync(probe, cancellationToken)))))) return;
+        var failed = _tracker.Failed;
+        await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
     /// <summary>Returns whether a probe fails, or null if the keeper is disconnected or frozen. With a keeper too old to support probes, the daemon runs the probe itself.</summary>
-    private async Task<bool?> FailsAsync(string probe, CancellationToken cancellationToken) => keeper.IsOlder
+    private async Task<bool?> FailsAsync(string probe, CancellationToken cancellationToken) => keeper.IsUnsupported
         ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Split(' ')], Timeout), time, cancellationToken) is not null
-        : !await keeper.SucceedsAsync(probe.Split(' '), Timeout, cancellationToken);
+        : !await keeper.RunProbeAsync(probe.Split(' '), Timeout, cancellationToken);
 }

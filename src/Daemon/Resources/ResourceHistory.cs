@@ -6,17 +6,17 @@ namespace Membership.Daemon.Resources;
 /// <summary>A snapshot of the resource state.</summary>
 /// <param name="State">The resource state as this node knows it.</param>
 /// <param name="Revision">A local counter that increases with each change.</param>
-/// <param name="ClearSince">The time since which all leases of nodes outside the view have been expired, in CLOCK_MONOTONIC nanoseconds. Zero if such a lease may still be valid.</param>
-internal sealed record KnownResources(FailoverState State, ulong Revision, long ClearSince) : IRevisioned
+/// <param name="EarlierLeasesExpiredSince">The time since which all leases of nodes outside the view have been expired, in CLOCK_MONOTONIC nanoseconds. Zero if such a lease may still be valid.</param>
+internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, long EarlierLeasesExpiredSince) : IRevisioned
 {
     /// <summary>For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.</summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
 }
 
 /// <summary>Keeps the most recent snapshots of the resource state.</summary>
-internal sealed class ResourceHistory : History<KnownResources>
+internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
 {
-    private long _clearSince;
+    private long _earlierLeasesExpiredSince;
     private Dictionary<Absence, long> _missingSince = [];
 
     /// <summary>Appends a new resource state. Called on the ring thread.</summary>
@@ -24,14 +24,14 @@ internal sealed class ResourceHistory : History<KnownResources>
     /// <param name="time">The current time, in CLOCK_MONOTONIC nanoseconds.</param>
     public void Add(FailoverState state, long time)
     {
-        if (!state.IsClear) _clearSince = 0;
-        else if (_clearSince == 0) _clearSince = time;
+        if (!state.IsClear) _earlierLeasesExpiredSince = 0;
+        else if (_earlierLeasesExpiredSince == 0) _earlierLeasesExpiredSince = time;
         _missingSince = state.Awaited.ToDictionary(static absence => absence, absence => _missingSince.GetValueOrDefault(absence, time));
-        Append(new KnownResources(state, NextRevision, _clearSince) { MissingSince = _missingSince });
+        Append(new ResourceSnapshot(state, NextRevision, _earlierLeasesExpiredSince) { MissingSince = _missingSince });
     }
 
     /// <summary>Passes each state to a callback in order, starting with the oldest retained one, until cancelled.</summary>
-    public async Task FollowAsync(Action<FailoverState> take, CancellationToken cancellationToken)
+    public async Task FollowAsync(Action<FailoverState> onState, CancellationToken cancellationToken)
     {
         try
         {
@@ -39,7 +39,7 @@ internal sealed class ResourceHistory : History<KnownResources>
             {
                 await WaitAsync(seen, cancellationToken);
                 seen = Math.Max(seen, OldestRevision - 1);
-                if (Find(seen + 1) is { } known) take(known.State);
+                if (Find(seen + 1) is { } snapshot) onState(snapshot.State);
             }
         }
         catch (OperationCanceledException)

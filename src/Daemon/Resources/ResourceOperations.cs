@@ -13,19 +13,19 @@ namespace Membership.Daemon.Resources;
 internal sealed class ResourceOperations(RingHost host, ResourceFeed feed, TimeProvider time)
 {
     /// <summary>The time after which an operation's outcome is reported as unknown. The call's own deadline may be shorter.</summary>
-    private static readonly TimeSpan OperationMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly KnownResources Unknown = new(FailoverState.Unknown, 0, 0);
+    private static readonly ResourceSnapshot Unknown = new(FailoverState.Unknown, 0, 0);
 
     /// <summary>The current resource state.</summary>
-    public KnownResources Current => feed.States.Current ?? Unknown;
+    public ResourceSnapshot Current => feed.States.Current ?? Unknown;
 
     /// <summary>Submits an operation and returns the resource state right after it was applied.</summary>
     /// <param name="operation">The operation to submit.</param>
-    /// <param name="staleBecause">The reason to withdraw the operation once the caller stops waiting. If null, the operation stays queued and may be applied when quorum returns.</param>
+    /// <param name="withdrawReason">The reason to withdraw the operation once the caller stops waiting. If null, the operation stays queued and may be applied when quorum returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RpcException">The operation was not applied, or its outcome is unknown.</exception>
-    public async Task<KnownResources> SayAsync(Operation operation, string? staleBecause, CancellationToken cancellationToken)
+    public async Task<ResourceSnapshot> SubmitAsync(Operation operation, string? withdrawReason, CancellationToken cancellationToken)
     {
         if (!Current.State.IsPrimary)
         {
@@ -34,37 +34,37 @@ internal sealed class ResourceOperations(RingHost host, ResourceFeed feed, TimeP
                 "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. Run `mbr status` to see which.").ToException();
         }
 
-        var (number, done) = await host.ActAsync(loop => Begin(loop, operation), cancellationToken).OrStopped();
+        var (number, done) = await host.InvokeAsync(loop => Submit(loop, operation), cancellationToken).WithStoppedAsRpcError();
         try
         {
-            await done.WaitAsync(OperationMax, time, cancellationToken);
+            await done.WaitAsync(OperationTimeout, time, cancellationToken);
         }
-        catch (Exception givenUp) when (staleBecause is not null && givenUp is TimeoutException or OperationCanceledException)
+        catch (Exception exception) when (withdrawReason is not null && exception is TimeoutException or OperationCanceledException)
         {
             // The operation was valid when it was submitted, but may no longer be valid whenever quorum returns.
-            await host.ActAsync(loop => loop.Node.Withdraw(number), CancellationToken.None).OrStopped();
-            throw RichError.Of(StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN", $"the operation timed out after {OperationMax.TotalSeconds} s and was withdrawn, because {staleBecause}. Retry when the cluster has quorum.").ToException();
+            await host.InvokeAsync(loop => loop.Node.Withdraw(number), CancellationToken.None).WithStoppedAsRpcError();
+            throw RichError.Of(StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN", $"the operation timed out after {OperationTimeout.TotalSeconds} s and was withdrawn, because {withdrawReason}. Retry when the cluster has quorum.").ToException();
         }
         catch (TimeoutException)
         {
             throw RichError.Of(
                 StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN",
-                $"the operation timed out after {OperationMax.TotalSeconds} s, but stays queued and may take effect when the cluster regains quorum. Check the result with `mbr resource list`.").ToException();
+                $"the operation timed out after {OperationTimeout.TotalSeconds} s, but stays queued and may take effect when the cluster regains quorum. Check the result with `mbr resource list`.").ToException();
         }
         finally
         {
-            feed.Operations.Forget(number);
+            feed.Operations.Unregister(number);
         }
 
         return Current;
     }
 
-    private (ulong Number, Task Done) Begin(RingLoop loop, Operation operation)
+    private (ulong Number, Task Done) Submit(RingLoop loop, Operation operation)
     {
         var next = loop.Node.Replication.NextNumber;
-        var done = feed.Operations.Expect(next);   // register first: a single node applies the operation synchronously in the next line
+        var done = feed.Operations.Register(next);   // register first: a single node applies the operation synchronously in the next line
         if (loop.Node.Operate(loop.Now, operation, loop) == next) return (next, done);
-        feed.Operations.Forget(next);
+        feed.Operations.Unregister(next);
         throw RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", "too many operations from this node are in progress; retry when they have finished").ToException();
     }
 }

@@ -9,7 +9,7 @@ namespace Membership.Daemon.Ring;
 internal sealed unsafe class AddressBook : IDisposable
 {
     /// <summary>The position returned when an address belongs to no peer or, in a lookup that ignores the port, to several peers.</summary>
-    public const int Nobody = -1;
+    public const int NoPeer = -1;
 
     private const int SlotsPerPeer = 4;
 
@@ -17,99 +17,99 @@ internal sealed unsafe class AddressBook : IDisposable
     private readonly short[] _slots = new short[BitOperations.RoundUpToPowerOf2(NodeTable.Max * SlotsPerPeer)];
     private readonly byte* _native = (byte*)NativeMemory.AllocZeroed(NodeTable.Max * Libc.AddressBytes);
     private NodeTable _nodes;
-    private Way[] _ways = [];
-    private Way[] _configured = [];
+    private PeerRoute[] _routes = [];
+    private PeerRoute[] _configuredRoutes = [];
 
     public AddressBook(NodeTable nodes, IReadOnlyList<RingPeer> peers, LinkId link)
     {
         (_link, _nodes) = (link, nodes);
-        Set(nodes, peers);
+        Reconfigure(nodes, peers);
     }
 
     /// <summary>Applies a new set of nodes and addresses. A node that was already known keeps its route until it is heard from another address.</summary>
-    public void Set(NodeTable nodes, IReadOnlyList<RingPeer> peers)
+    public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
-        var (before, ways) = (_nodes, _ways);
-        (_nodes, _configured) = (nodes, new Way[nodes.Count]);
-        foreach (var peer in peers) _configured[nodes.Position(peer.Node)] = new Way(_link, WireAddress.From(peer.Links[_link.Index]));
-        _ways = [.. _configured];
-        for (var old = 0; old < ways.Length; old++)
+        var (oldNodes, oldRoutes) = (_nodes, _routes);
+        (_nodes, _configuredRoutes) = (nodes, new PeerRoute[nodes.Count]);
+        foreach (var peer in peers) _configuredRoutes[nodes.Position(peer.Node)] = new PeerRoute(_link, WireAddress.From(peer.Links[_link.Index]));
+        _routes = [.. _configuredRoutes];
+        for (var old = 0; old < oldRoutes.Length; old++)
         {
-            if (nodes.TryPosition(before[old], out var position)) _ways[position] = ways[old];
+            if (nodes.TryGetPosition(oldNodes[old], out var position)) _routes[position] = oldRoutes[old];
         }
 
-        Index();
+        RebuildIndex();
     }
 
     /// <summary>True if the current route to at least one node differs from its configured route.</summary>
-    public bool HasMoved { get; private set; }
+    public bool HasRouteOverrides { get; private set; }
 
     /// <summary>The current address of the node at a node table position.</summary>
-    public WireAddress this[int position] => _ways[position].Address;
+    public WireAddress this[int position] => _routes[position].Address;
 
     /// <summary>Returns the current route to the node at a node table position.</summary>
-    public Way WayTo(int position) => _ways[position];
+    public PeerRoute GetRoute(int position) => _routes[position];
 
     /// <summary>Returns the configured route to the node at a node table position.</summary>
-    public Way Configured(int position) => _configured[position];
+    public PeerRoute GetConfiguredRoute(int position) => _configuredRoutes[position];
 
     /// <summary>Returns a pointer to the native sockaddr of the node at a node table position. Valid until this object is disposed.</summary>
-    public void* Native(int position) => _native + (position * Libc.AddressBytes);
+    public void* GetNativeAddress(int position) => _native + (position * Libc.AddressBytes);
 
     /// <summary>Finds a node's position in the node table. Returns false if the node is unknown.</summary>
-    public bool TryPosition(NodeId node, out int position) => _nodes.TryPosition(node, out position);
+    public bool TryPosition(NodeId node, out int position) => _nodes.TryGetPosition(node, out position);
 
-    /// <summary>Returns the position of the node with this address and port, or <see cref="Nobody"/>.</summary>
-    public int Owner(in WireAddress source)
+    /// <summary>Returns the position of the node with this address and port, or <see cref="NoPeer"/>.</summary>
+    public int FindPeer(in WireAddress source)
     {
         for (var slot = Hash(source); ; slot = slot + 1 & (_slots.Length - 1))
         {
             var position = _slots[slot];
-            if (position == Nobody || _ways[position].Address.IsSamePlace(source)) return position;
+            if (position == NoPeer || _routes[position].Address.IsSameEndpoint(source)) return position;
         }
     }
 
-    /// <summary>Finds the node with this IP address, ignoring the port (as needed for an incoming TCP connection). Returns false if no node has it. Sets the position to <see cref="Nobody"/> if several nodes share it.</summary>
-    public bool TryOwnerOfAddress(in WireAddress source, out int position)
+    /// <summary>Finds the node with this IP address, ignoring the port (as needed for an incoming TCP connection). Returns false if no node has it. Sets the position to <see cref="NoPeer"/> if several nodes share it.</summary>
+    public bool TryFindPeerByHost(in WireAddress source, out int position)
     {
-        position = Nobody;
+        position = NoPeer;
         var owners = 0;
-        for (var i = 0; i < _ways.Length; i++)
+        for (var i = 0; i < _routes.Length; i++)
         {
-            if (!_ways[i].Address.IsSameHost(source) && !_configured[i].Address.IsSameHost(source)) continue;
+            if (!_routes[i].Address.IsSameHost(source) && !_configuredRoutes[i].Address.IsSameHost(source)) continue;
             position = i;
             owners++;
         }
 
-        if (owners > 1) position = Nobody;
+        if (owners > 1) position = NoPeer;
         return owners > 0;
     }
 
     /// <summary>Switches a node to a route on which it has authenticated itself. Any other node that used that address reverts to its configured route.</summary>
-    public void Move(int position, in Way way)
+    public void UpdateRoute(int position, in PeerRoute route)
     {
-        for (var other = 0; other < _ways.Length; other++)
+        for (var other = 0; other < _routes.Length; other++)
         {
-            if (other != position && _ways[other].Address.IsSamePlace(way.Address)) _ways[other] = _configured[other];
+            if (other != position && _routes[other].Address.IsSameEndpoint(route.Address)) _routes[other] = _configuredRoutes[other];
         }
 
-        _ways[position] = way;
-        Index();
+        _routes[position] = route;
+        RebuildIndex();
     }
 
     public void Dispose() => NativeMemory.Free(_native);
 
-    private void Index()
+    private void RebuildIndex()
     {
-        HasMoved = false;
-        Array.Fill(_slots, (short)Nobody);
-        for (var position = 0; position < _ways.Length; position++)
+        HasRouteOverrides = false;
+        Array.Fill(_slots, (short)NoPeer);
+        for (var position = 0; position < _routes.Length; position++)
         {
-            var address = _ways[position].Address;
-            HasMoved |= _ways[position] != _configured[position];
-            address.Write(new Span<byte>(Native(position), Libc.AddressBytes));
+            var address = _routes[position].Address;
+            HasRouteOverrides |= _routes[position] != _configuredRoutes[position];
+            address.Write(new Span<byte>(GetNativeAddress(position), Libc.AddressBytes));
             var slot = Hash(address);
-            while (_slots[slot] != Nobody) slot = slot + 1 & (_slots.Length - 1);
+            while (_slots[slot] != NoPeer) slot = slot + 1 & (_slots.Length - 1);
             _slots[slot] = (short)position;
         }
     }

@@ -6,7 +6,7 @@ namespace Membership.Daemon.Ring;
 internal sealed class ClientSocket : IClientConnection
 {
     /// <summary>The requested send buffer size, large enough that a few large messages need not wait. Most systems grant less.</summary>
-    private const int SendBytes = 1 << 20;
+    private const int SendBufferBytes = 1 << 20;
 
     private readonly Socket _socket;
     private readonly ClientSockets _sockets;
@@ -16,12 +16,12 @@ internal sealed class ClientSocket : IClientConnection
     {
         (_socket, _sockets) = (socket, sockets);
         _socket.Blocking = false;
-        _socket.SendBufferSize = SendBytes;
+        _socket.SendBufferSize = SendBufferBytes;
     }
 
-    public int? Receive(Span<byte> into)
+    public int? Receive(Span<byte> buffer)
     {
-        var count = _socket.Receive(into, SocketFlags.None, out var error);
+        var count = _socket.Receive(buffer, SocketFlags.None, out var error);
         return error switch
         {
             SocketError.Success => count,
@@ -47,18 +47,18 @@ internal sealed class ClientSocket : IClientConnection
         {
             while (bytes.Length > 0) bytes = bytes[await _socket.SendAsync(bytes, SocketFlags.None, cancellationToken)..];
         }
-        catch (SocketException gone)
+        catch (SocketException socketError)
         {
-            throw new IOException($"the client has disconnected: {gone.SocketErrorCode}", gone);
+            throw new IOException($"the client has disconnected: {socketError.SocketErrorCode}", socketError);
         }
     }
 
-    public void Await(IRingClient client) => _sockets.Await(_socket.SafeHandle, client);
+    public void NotifyWhenReadable(IRingClient client) => _sockets.NotifyWhenReadable(_socket.SafeHandle, client);
 
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;   // The descriptor number may already have been reused.
-        _sockets.Forget(_socket.SafeHandle);
+        _sockets.Unregister(_socket.SafeHandle);
         _socket.Dispose();
     }
 }

@@ -7,16 +7,16 @@ namespace Membership.Daemon.Ring;
 internal sealed class ClientSockets : IDisposable
 {
     /// <summary>The maximum number of clients served per ring loop iteration, so that clients never delay the token for long. The rest are served in the next iteration.</summary>
-    private const int CallsPerTurn = 16;
+    private const int ClientsPerIteration = 16;
 
-    private readonly Epoll _epoll = new(CallsPerTurn);
-    private readonly ConcurrentDictionary<long, IRingClient> _awaited = new();
+    private readonly Epoll _epoll = new(ClientsPerIteration);
+    private readonly ConcurrentDictionary<long, IRingClient> _callbacks = new();
 
     /// <summary>The epoll descriptor, which becomes readable when any registered client socket is readable.</summary>
     public int Descriptor => _epoll.Descriptor;
 
     /// <summary>Registers a one-shot callback for when the socket becomes readable. Thread-safe.</summary>
-    public void Await(SafeHandle socket, IRingClient client)
+    public void NotifyWhenReadable(SafeHandle socket, IRingClient client)
     {
         try
         {
@@ -25,7 +25,7 @@ internal sealed class ClientSockets : IDisposable
             try
             {
                 var descriptor = (int)socket.DangerousGetHandle();
-                _awaited[descriptor] = client;
+                _callbacks[descriptor] = client;
                 if (!_epoll.TryWatch(descriptor, Libc.EpollIn | Libc.EpollOneShot)) throw new InvalidOperationException($"epoll_ctl failed: {Libc.Describe(Libc.Errno)}");
             }
             finally
@@ -40,20 +40,20 @@ internal sealed class ClientSockets : IDisposable
     }
 
     /// <summary>Removes the callback of a socket that is about to be closed.</summary>
-    public void Forget(SafeHandle socket) => _awaited.TryRemove(socket.DangerousGetHandle(), out _);
+    public void Unregister(SafeHandle socket) => _callbacks.TryRemove(socket.DangerousGetHandle(), out _);
 
     /// <summary>Invokes the callbacks of readable sockets, up to the limit per loop iteration. Called on the ring thread.</summary>
-    public void Call()
+    public void DispatchReadable()
     {
-        foreach (var descriptor in _epoll.Look())
+        foreach (var descriptor in _epoll.PollReady())
         {
-            if (_awaited.TryRemove(descriptor, out var client)) client.OnReadable();
+            if (_callbacks.TryRemove(descriptor, out var client)) client.OnReadable();
         }
     }
 
     public void Dispose()
     {
         _epoll.Dispose();
-        _awaited.Clear();
+        _callbacks.Clear();
     }
 }

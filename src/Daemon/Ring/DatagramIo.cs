@@ -3,23 +3,23 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>Processes received datagrams on the ring thread. Each span points directly into the receive buffer.</summary>
-internal interface IDatagramReader
+internal interface IDatagramHandler
 {
-    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="AddressBook.Nobody"/>.</summary>
+    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="AddressBook.NoPeer"/>.</summary>
     void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram);
 
     /// <summary>Returns true if the link to the node has been working in both directions until now.</summary>
-    bool IsUp(LinkId link, int position) => true;
+    bool IsLinkUp(LinkId link, int position) => true;
 
     /// <summary>Processes a datagram that claims to be from a node but arrived on a route other than that node's current one.</summary>
     /// <param name="link">The link that the datagram's header names.</param>
     /// <param name="position">The node table position of the claimed sender.</param>
-    /// <param name="isNew">True if the sender's incarnation is not known yet and the source address is not configured for that node.</param>
+    /// <param name="isUnknownSender">True if the sender's incarnation is not known yet and the source address is not configured for that node.</param>
     /// <param name="datagram">The datagram as it was received.</param>
     /// <returns>True if the datagram is authentic and fresh, which proves that the node is reachable on that route.</returns>
-    bool TryClaim(LinkId link, int position, bool isNew, ReadOnlySpan<byte> datagram)
+    bool TryVerifyNewRoute(LinkId link, int position, bool isUnknownSender, ReadOnlySpan<byte> datagram)
     {
-        OnDatagram(link, AddressBook.Nobody, datagram);
+        OnDatagram(link, AddressBook.NoPeer, datagram);
         return false;
     }
 
@@ -27,7 +27,7 @@ internal interface IDatagramReader
     void OnBatchEnd();
 
     /// <summary>Reports a socket event that is relevant to operators.</summary>
-    void OnFact(RingHostFact fact);
+    void OnHostEvent(RingHostEvent hostEvent);
 }
 
 /// <summary>Manages the UDP sockets of one node: binds them, receives and splits batches, sends, and applies injected packet loss.</summary>
@@ -35,13 +35,13 @@ internal interface IDatagramReader
 internal sealed partial class DatagramIo : IDisposable
 {
     /// <summary>The maximum number of receive calls per link in one loop iteration. The limit keeps heavy traffic from starving timers and commands.</summary>
-    public const int BatchesPerTurn = 64;
+    public const int BatchesPerIteration = 64;
 
-    private readonly AddressBook[] _books;
+    private readonly AddressBook[] _addressBooks;
     private readonly LinkSocket[] _sockets;
-    private readonly int[] _places;
+    private readonly int[] _pollIndexes;
     private readonly int[] _bindErrno;
-    private readonly bool[] _saidNoSegmentation;
+    private readonly bool[] _isSegmentationFailureReported;
     private int _self;
     private readonly TimeSpan _bindRetry;
     private readonly InjectedFaults? _faults;
@@ -57,15 +57,15 @@ internal sealed partial class DatagramIo : IDisposable
         _bindRetry = options.BindRetry;
         _faults = faults;
         var links = options.Peers[0].Links.Count;
-        _books = new AddressBook[links];
+        _addressBooks = new AddressBook[links];
         _sockets = new LinkSocket[links];
-        _places = new int[links];
+        _pollIndexes = new int[links];
         _bindErrno = new int[links];
-        _saidNoSegmentation = new bool[links];
+        _isSegmentationFailureReported = new bool[links];
         for (byte i = 0; i < links; i++)
         {
-            _books[i] = new AddressBook(nodes, options.Peers, new LinkId(i));
-            _sockets[i] = new LinkSocket(new LinkId(i), _books[i], _self);
+            _addressBooks[i] = new AddressBook(nodes, options.Peers, new LinkId(i));
+            _sockets[i] = new LinkSocket(new LinkId(i), _addressBooks[i], _self);
         }
 
         Counters = [.. _sockets.Select(socket => socket.Counters)];
@@ -75,19 +75,19 @@ internal sealed partial class DatagramIo : IDisposable
     public IReadOnlyList<LinkCounters> Counters { get; }
 
     /// <summary>The peer address books, indexed by link.</summary>
-    public IReadOnlyList<AddressBook> Books => _books;
+    public IReadOnlyList<AddressBook> AddressBooks => _addressBooks;
 
     /// <summary>The time of the next bind retry, or <see cref="Instant.Never"/> if all links are bound.</summary>
     public Instant NextDeadline => _nextBind;
 
     /// <summary>Binds as many links as possible. An address that is not assigned to this host yet is not fatal, because after a power failure servers start before their switches.</summary>
     /// <exception cref="LinkBindException">No link can be bound, and no link is merely waiting for its address to be assigned.</exception>
-    public void Open(Instant now, IDatagramReader reader)
+    public void Open(Instant now, IDatagramHandler handler)
     {
         _now = now;
-        BindMissing(now, reader);
+        BindUnboundLinks(now, handler);
         if (_sockets.Any(socket => socket.IsOpen) || _bindErrno.Contains(Libc.Eaddrnotavail)) return;
-        var causes = string.Join("; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {OwnAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
+        var causes = string.Join("; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {FormatLocalAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
         throw new LinkBindException($"Cannot bind any link address of this node: {causes}. The daemon is stopping. Check that this node's configured addresses "
             + "are assigned to this host (ip address) and that no other daemon uses the ports (ss -lun).");
     }
@@ -97,15 +97,15 @@ internal sealed partial class DatagramIo : IDisposable
     public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers, int self)
     {
         _self = self;
-        foreach (var book in _books) book.Set(nodes, peers);
+        foreach (var book in _addressBooks) book.Reconfigure(nodes, peers);
         foreach (var socket in _sockets) socket.Reconfigure(self);
     }
 
     /// <summary>Tries to bind the unbound links if a retry is due.</summary>
-    public void OnTick(Instant now, IDatagramReader reader)
+    public void OnTick(Instant now, IDatagramHandler handler)
     {
         _now = now;
-        if (now >= _nextBind) BindMissing(now, reader);
+        if (now >= _nextBind) BindUnboundLinks(now, handler);
     }
 
     /// <summary>Adds the open sockets to the poll set of the current loop iteration.</summary>
@@ -113,46 +113,46 @@ internal sealed partial class DatagramIo : IDisposable
     {
         for (var i = 0; i < _sockets.Length; i++)
         {
-            if (_sockets[i].IsOpen) _places[i] = poll.Add(_sockets[i].Descriptor, Libc.PollIn);
+            if (_sockets[i].IsOpen) _pollIndexes[i] = poll.Add(_sockets[i].Descriptor, Libc.PollIn);
         }
     }
 
     /// <summary>Drains the ready sockets batch by batch. Returns the nodes for which ICMP reported an unreachable port.</summary>
-    public NodeSet Receive(PollSet poll, IDatagramReader reader)
+    public NodeSet Receive(PollSet poll, IDatagramHandler handler)
     {
         var unreachable = NodeSet.Empty;
         for (var i = 0; i < _sockets.Length; i++)
         {
             if (!_sockets[i].IsOpen) continue;
-            var returned = poll.Returned(_places[i]);
+            var returned = poll.GetReadyEvents(_pollIndexes[i]);
             if ((returned & Libc.PollErr) != 0)
             {
                 // Ignore errors on a link that was already down. Otherwise a firewall that rejects one link would speed up failure detection on the other links too.
                 foreach (var position in _sockets[i].ReadErrors())
                 {
-                    if (reader.IsUp(_sockets[i].Counters.Link, position)) unreachable = unreachable.With(position);
+                    if (handler.IsLinkUp(_sockets[i].Counters.Link, position)) unreachable = unreachable.With(position);
                 }
             }
 
-            if ((returned & Libc.PollIn) != 0) ReceiveAll(_sockets[i], _books[i], reader);
+            if ((returned & Libc.PollIn) != 0) ReceiveAll(_sockets[i], _addressBooks[i], handler);
         }
 
         return unreachable;
     }
 
     /// <summary>Drains every open socket, whether or not it was polled as ready. After a stall, queued datagrams must be processed before timeouts are evaluated.</summary>
-    public void ReceiveWaiting(IDatagramReader reader)
+    public void ReceivePending(IDatagramHandler handler)
     {
         for (var i = 0; i < _sockets.Length; i++)
         {
-            if (_sockets[i].IsOpen) ReceiveAll(_sockets[i], _books[i], reader);
+            if (_sockets[i].IsOpen) ReceiveAll(_sockets[i], _addressBooks[i], handler);
         }
     }
 
     /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.</summary>
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
-        if (_faults is { IsQuiet: false }) TransmitWithFaults(link, targets, datagrams, segmentBytes);
+        if (_faults is { IsEmpty: false }) TransmitWithFaults(link, targets, datagrams, segmentBytes);
         else Send(link, targets, datagrams, segmentBytes);
     }
 
@@ -169,27 +169,27 @@ internal sealed partial class DatagramIo : IDisposable
     public void Dispose()
     {
         foreach (var socket in _sockets) socket.Dispose();
-        foreach (var book in _books) book.Dispose();
+        foreach (var book in _addressBooks) book.Dispose();
         _buffers.Dispose();
     }
 
-    private void ReceiveAll(LinkSocket socket, AddressBook book, IDatagramReader reader)
+    private void ReceiveAll(LinkSocket socket, AddressBook book, IDatagramHandler handler)
     {
-        for (var batch = 0; batch < BatchesPerTurn; batch++)
+        for (var batch = 0; batch < BatchesPerIteration; batch++)
         {
             var messages = socket.Receive(_buffers);
             if (messages == 0) return;
             _discarded = false;
-            for (var message = 0; message < messages && !_discarded; message++) HandOver(message, socket.Counters, book, reader);
-            reader.OnBatchEnd();
+            for (var message = 0; message < messages && !_discarded; message++) DispatchMessage(message, socket.Counters, book, handler);
+            handler.OnBatchEnd();
             if (messages < ReceiveBuffers.Capacity) return;
         }
     }
 
-    private void HandOver(int message, LinkCounters counters, AddressBook book, IDatagramReader reader)
+    private void DispatchMessage(int message, LinkCounters counters, AddressBook book, IDatagramHandler handler)
     {
         if (_buffers.IsTruncated(message)) return; // Larger than any valid datagram of this protocol.
-        var position = _buffers.TrySource(message, out var source) ? book.Owner(source) : AddressBook.Nobody;
+        var position = _buffers.TryGetSource(message, out var source) ? book.FindPeer(source) : AddressBook.NoPeer;
         var segmentBytes = _buffers.SegmentBytes(message);
         var rest = _buffers.Bytes(message);
         counters.BytesReceived += rest.Length;
@@ -198,10 +198,10 @@ internal sealed partial class DatagramIo : IDisposable
             var datagram = rest[..Math.Min(segmentBytes, rest.Length)];
             rest = rest[datagram.Length..];
             counters.DatagramsReceived++;
-            if (position == AddressBook.Nobody) counters.UnknownSource++;
-            if (_faults is { IsQuiet: false } && _faults.Drops(counters.Link, position, FaultDirection.In)) counters.FaultDropped++;
-            else if (position == AddressBook.Nobody || book.HasMoved || !ClearHeader.IsOf(datagram, counters.Link)) HandOverClaim(new Way(counters.Link, source), position, datagram, reader);
-            else reader.OnDatagram(counters.Link, position, datagram);
+            if (position == AddressBook.NoPeer) counters.UnknownSource++;
+            if (_faults is { IsEmpty: false } && _faults.ShouldDrop(counters.Link, position, FaultDirection.In)) counters.FaultDropped++;
+            else if (position == AddressBook.NoPeer || book.HasRouteOverrides || !CleartextHeader.NamesLink(datagram, counters.Link)) DispatchWithRouteCheck(new PeerRoute(counters.Link, source), position, datagram, handler);
+            else handler.OnDatagram(counters.Link, position, datagram);
         }
         while (!rest.IsEmpty && !_discarded);
     }
@@ -213,7 +213,7 @@ internal sealed partial class DatagramIo : IDisposable
             var reached = targets;
             foreach (var position in targets)
             {
-                if (!_faults!.Drops(link, position, FaultDirection.Out)) continue; // Not null: the caller has checked.
+                if (!_faults!.ShouldDrop(link, position, FaultDirection.Out)) continue; // Not null: the caller has checked.
                 reached = reached.Without(position);
                 Counters[link.Index].FaultDropped++;
             }
@@ -222,7 +222,7 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    private void BindMissing(Instant now, IDatagramReader reader)
+    private void BindUnboundLinks(Instant now, IDatagramHandler handler)
     {
         _nextBind = Instant.Never;
         for (var i = 0; i < _sockets.Length; i++)
@@ -232,14 +232,14 @@ internal sealed partial class DatagramIo : IDisposable
             var errno = _sockets[i].Open();
             if (errno == 0)
             {
-                if (_bindErrno[i] != 0) reader.OnFact(new RingHostFact.LinkBound(link, OwnAddress(i)));
+                if (_bindErrno[i] != 0) handler.OnHostEvent(new RingHostEvent.LinkBound(link, FormatLocalAddress(i)));
                 if (_sockets[i].GrantedBytes < LinkSocket.BufferBytes)
-                    reader.OnFact(new RingHostFact.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedBytes));
+                    handler.OnHostEvent(new RingHostEvent.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedBytes));
             }
             else
             {
                 _nextBind = now + _bindRetry;
-                if (errno != _bindErrno[i]) reader.OnFact(new RingHostFact.LinkNotBound(link, OwnAddress(i), errno, Libc.Message(errno)));
+                if (errno != _bindErrno[i]) handler.OnHostEvent(new RingHostEvent.LinkNotBound(link, FormatLocalAddress(i), errno, Libc.Message(errno)));
             }
 
             _bindErrno[i] = errno;
@@ -247,15 +247,15 @@ internal sealed partial class DatagramIo : IDisposable
     }
 
     /// <summary>Reports, once per link, that UDP segmentation offload has been disabled.</summary>
-    public void ReportSegmentation(IDatagramReader reader)
+    public void ReportSegmentation(IDatagramHandler handler)
     {
         for (var i = 0; i < _sockets.Length; i++)
         {
-            if (_sockets[i].SegmentationErrno == 0 || _saidNoSegmentation[i]) continue;
-            _saidNoSegmentation[i] = true;
-            reader.OnFact(new RingHostFact.NoSegmentation(new LinkId((byte)i), _sockets[i].SegmentationErrno));
+            if (_sockets[i].SegmentationErrno == 0 || _isSegmentationFailureReported[i]) continue;
+            _isSegmentationFailureReported[i] = true;
+            handler.OnHostEvent(new RingHostEvent.SegmentationDisabled(new LinkId((byte)i), _sockets[i].SegmentationErrno));
         }
     }
 
-    private string OwnAddress(int link) => _books[link][_self].ToString();
+    private string FormatLocalAddress(int link) => _addressBooks[link][_self].ToString();
 }

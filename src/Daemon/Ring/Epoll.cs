@@ -8,8 +8,8 @@ namespace Membership.Daemon.Ring;
 internal sealed unsafe class Epoll : IDisposable
 {
     // struct epoll_event is packed on x86-64 and padded on all other architectures.
-    private static readonly int NumberAt = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 4 : 8;
-    private static readonly int EventBytes = NumberAt + sizeof(long);
+    private static readonly int DataOffset = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 4 : 8;
+    private static readonly int EventBytes = DataOffset + sizeof(long);
 
     private readonly SafeFileHandle _handle;
     private readonly byte[] _events;
@@ -32,15 +32,15 @@ internal sealed unsafe class Epoll : IDisposable
     public bool TryWatch(int descriptor, uint events) => Control(Libc.EpollChange, descriptor, events) || Control(Libc.EpollAdd, descriptor, events);
 
     /// <summary>Stops watching a descriptor. Closing the descriptor is not enough, because a child process that is being started may hold a copy.</summary>
-    public void Forget(int descriptor) => Control(Libc.EpollRemove, descriptor, 0);
+    public void Unwatch(int descriptor) => Control(Libc.EpollRemove, descriptor, 0);
 
     /// <summary>Returns the ready descriptors without blocking. The span is valid until the next poll.</summary>
-    public ReadOnlySpan<int> Look()
+    public ReadOnlySpan<int> PollReady()
     {
         fixed (byte* events = _events)
         {
             var count = Math.Max(0, Libc.EpollWait(Descriptor, events, _ready.Length, 0));
-            for (var i = 0; i < count; i++) _ready[i] = (int)*(long*)(events + (i * EventBytes) + NumberAt);
+            for (var i = 0; i < count; i++) _ready[i] = (int)*(long*)(events + (i * EventBytes) + DataOffset);
             return _ready.AsSpan(0, count);
         }
     }
@@ -49,14 +49,14 @@ internal sealed unsafe class Epoll : IDisposable
 
     private bool Control(int operation, int descriptor, uint events)
     {
-        var wanted = stackalloc byte[EventBytes];
-        *(uint*)wanted = events;
-        *(long*)(wanted + NumberAt) = descriptor;
+        var epollEvent = stackalloc byte[EventBytes];
+        *(uint*)epollEvent = events;
+        *(long*)(epollEvent + DataOffset) = descriptor;
         var isHeld = false;
         _handle.DangerousAddRef(ref isHeld);
         try
         {
-            return Libc.EpollControl(Descriptor, operation, descriptor, wanted) == 0;
+            return Libc.EpollControl(Descriptor, operation, descriptor, epollEvent) == 0;
         }
         finally
         {

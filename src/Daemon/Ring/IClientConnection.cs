@@ -11,7 +11,7 @@ internal interface IRingClient
 internal interface IClientConnection : IDisposable
 {
     /// <summary>Reads the available bytes without blocking. Returns their count, 0 if the client has closed the connection, or null if no data is available.</summary>
-    int? Receive(Span<byte> into);
+    int? Receive(Span<byte> buffer);
 
     /// <summary>Sends as many bytes as fit into the send buffer, without blocking, and returns their count.</summary>
     /// <exception cref="IOException">The client has disconnected.</exception>
@@ -22,5 +22,5 @@ internal interface IClientConnection : IDisposable
     Task SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken);
 
     /// <summary>Registers a one-shot callback for when the connection becomes readable. Thread-safe.</summary>
-    void Await(IRingClient client);
+    void NotifyWhenReadable(IRingClient client);
 }

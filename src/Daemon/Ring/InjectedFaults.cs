@@ -8,20 +8,20 @@ internal sealed class InjectedFaults(NodeTable nodes, int seed)
 {
     private readonly Random _random = new(seed);
     private readonly List<(NodeSet Peers, byte Links, FaultDirection Direction, double Loss)> _rules = [];
-    private IReadOnlyList<FaultRule> _asked = [];
+    private IReadOnlyList<FaultRule> _requestedRules = [];
     private NodeTable _nodes = nodes;
 
     /// <summary>True if no fault injection rule is active.</summary>
-    public bool IsQuiet => _rules.Count == 0;
+    public bool IsEmpty => _rules.Count == 0;
 
     /// <summary>Replaces all fault injection rules.</summary>
     public void Set(IReadOnlyList<FaultRule> rules)
     {
-        _asked = rules;
+        _requestedRules = rules;
         _rules.Clear();
         foreach (var rule in rules)
         {
-            var peers = rule.Peer is not { } peer ? _nodes.All : _nodes.TryPosition(peer, out var position) ? NodeSet.Of(position) : NodeSet.Empty;
+            var peers = rule.Peer is not { } peer ? _nodes.All : _nodes.TryGetPosition(peer, out var position) ? NodeSet.Of(position) : NodeSet.Empty;
             var links = rule.Link is { } link ? (byte)(1 << link.Index) : byte.MaxValue;
             _rules.Add((peers, links, rule.Direction, rule.Loss));
         }
@@ -31,16 +31,16 @@ internal sealed class InjectedFaults(NodeTable nodes, int seed)
     public void Reconfigure(NodeTable nodes)
     {
         _nodes = nodes;
-        Set(_asked);
+        Set(_requestedRules);
     }
 
     /// <summary>Decides at random whether to drop one datagram from or to the peer at a node table position.</summary>
-    public bool Drops(LinkId link, int position, FaultDirection direction)
+    public bool ShouldDrop(LinkId link, int position, FaultDirection direction)
     {
-        if (position == AddressBook.Nobody) return false;
-        foreach (var (peers, links, cuts, loss) in _rules)
+        if (position == AddressBook.NoPeer) return false;
+        foreach (var (peers, links, ruleDirection, loss) in _rules)
         {
-            if ((cuts & direction) != 0 && (links >> link.Index & 1) != 0 && peers.Contains(position) && _random.NextDouble() < loss) return true;
+            if ((ruleDirection & direction) != 0 && (links >> link.Index & 1) != 0 && peers.Contains(position) && _random.NextDouble() < loss) return true;
         }
 
         return false;

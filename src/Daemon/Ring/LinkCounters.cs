@@ -30,7 +30,7 @@ internal sealed class LinkCounters(LinkId link)
     public long SendCalls { get; internal set; }
 
     /// <summary>The number of datagrams dropped because the kernel had no buffer space (EAGAIN, ENOBUFS). This is treated like congestion loss.</summary>
-    public long SendNoRoom { get; internal set; }
+    public long SendBufferFull { get; internal set; }
 
     /// <summary>The number of datagrams that exceeded the interface MTU or the known path MTU (EMSGSIZE).</summary>
     public long SendTooLong { get; internal set; }

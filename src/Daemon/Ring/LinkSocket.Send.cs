@@ -39,7 +39,7 @@ internal sealed unsafe partial class LinkSocket
                 {
                     if (position == _self) continue;
                     if (_queued == SendCapacity) Flush(segmentBytes);
-                    Queue(_book.Native(position), _book[position].Length, start + offset, length, segmentBytes);
+                    Queue(_book.GetNativeAddress(position), _book[position].Length, start + offset, length, segmentBytes);
                 }
             }
 
@@ -122,8 +122,8 @@ internal sealed unsafe partial class LinkSocket
             }
 
             isRetry = false;
-            if (errno is Libc.Eio or Libc.Einval or Libc.Emsgsize && _vectors[head].Length > (nuint)segmentBytes) SendOneByOne(head, segmentBytes, errno);
-            else CountRefused(errno, Segments(head, segmentBytes));
+            if (errno is Libc.Eio or Libc.Einval or Libc.Emsgsize && _vectors[head].Length > (nuint)segmentBytes) SendIndividually(head, segmentBytes, errno);
+            else CountSendFailure(errno, CountSegments(head, segmentBytes));
             head++;
         }
 
@@ -131,7 +131,7 @@ internal sealed unsafe partial class LinkSocket
     }
 
     /// <summary>Sends each datagram of a rejected segmented message individually. Some interfaces do not support segmentation, and one oversized datagram fails the whole message.</summary>
-    private void SendOneByOne(int message, int segmentBytes, int reason)
+    private void SendIndividually(int message, int segmentBytes, int reason)
     {
         ref var header = ref _headers[message].Header;
         var vector = _vectors[message];
@@ -146,36 +146,36 @@ internal sealed unsafe partial class LinkSocket
             {
                 Counters.SendCalls++;
                 CountSent(message, segmentBytes);
-                if (offset == 0 && CanSegment) GiveUpSegmentation(reason);
+                if (offset == 0 && CanSegment) DisableSegmentation(reason);
             }
             else
             {
-                CountRefused(Libc.Errno, 1);
+                CountSendFailure(Libc.Errno, 1);
             }
         }
     }
 
     /// <summary>Disables segmentation offload. Called when a full-size datagram succeeds alone but failed in a segmented message, which rules out its size as the cause.</summary>
-    private void GiveUpSegmentation(int errno)
+    private void DisableSegmentation(int errno)
     {
         CanSegment = false;
         SegmentationErrno = errno;
     }
 
-    private int Segments(int message, int segmentBytes) => ((int)_vectors[message].Length + segmentBytes - 1) / segmentBytes;
+    private int CountSegments(int message, int segmentBytes) => ((int)_vectors[message].Length + segmentBytes - 1) / segmentBytes;
 
     private void CountSent(int message, int segmentBytes)
     {
-        Counters.DatagramsSent += Segments(message, segmentBytes);
+        Counters.DatagramsSent += CountSegments(message, segmentBytes);
         Counters.BytesSent += (long)_vectors[message].Length;
     }
 
-    private void CountRefused(int errno, int datagrams)
+    private void CountSendFailure(int errno, int datagrams)
     {
         Counters.LastSendErrno = errno;
         switch (errno)
         {
-            case Libc.Eagain or Libc.Enobufs: Counters.SendNoRoom += datagrams; break;
+            case Libc.Eagain or Libc.Enobufs: Counters.SendBufferFull += datagrams; break;
             case Libc.Emsgsize: Counters.SendTooLong += datagrams; break;
             case Libc.Enetunreach or Libc.Ehostunreach or Libc.Ehostdown or Libc.Enetdown or Libc.Eaddrnotavail: Counters.SendUnreachable += datagrams; break;
             default: Counters.SendOtherError += datagrams; break;

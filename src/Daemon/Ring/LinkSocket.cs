@@ -17,7 +17,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     private const int LowDelay = 0x10;
 
     /// <summary>The maximum number of entries read from the socket's error queue in one loop iteration.</summary>
-    private const int ErrorsPerTurn = 64;
+    private const int ErrorsPerIteration = 64;
 
     private readonly AddressBook _book;
     private int _self;
@@ -57,11 +57,11 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     /// <summary>Opens and binds the socket. Returns 0 on success. On failure, returns the errno and leaves the socket closed.</summary>
     public int Open()
     {
-        var own = _book[_self];
-        var descriptor = Libc.Socket(own.Family, Libc.SockDgram | Libc.SockNonblockCloexec, 0);
+        var localAddress = _book[_self];
+        var descriptor = Libc.Socket(localAddress.Family, Libc.SockDgram | Libc.SockNonblockCloexec, 0);
         if (descriptor < 0) return Libc.Errno;
-        Configure(descriptor, own.IsV6);
-        if (Libc.Bind(descriptor, _book.Native(_self), (uint)own.Length) != 0)
+        Configure(descriptor, localAddress.IsV6);
+        if (Libc.Bind(descriptor, _book.GetNativeAddress(_self), (uint)localAddress.Length) != 0)
         {
             var errno = Libc.Errno;
             _ = Libc.Close(descriptor);
@@ -109,19 +109,19 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     {
         var unreachable = NodeSet.Empty;
         var name = stackalloc byte[Libc.AddressBytes];
-        for (var read = 0; read < ErrorsPerTurn; read++)
+        for (var read = 0; read < ErrorsPerIteration; read++)
         {
             var header = new Libc.MessageHeader { Name = name, NameLength = Libc.AddressBytes, Control = _errorControl, ControlLength = ErrorControlBytes };
             if (Libc.Receive(_descriptor, &header, Libc.MsgErrQueue | Libc.MsgDontWait) < 0) break;
-            if (ErrnoOf(header) != Libc.Econnrefused) continue;
+            if (ReadExtendedErrno(header) != Libc.Econnrefused) continue;
             Counters.PortUnreachable++;
             if (!WireAddress.TryRead(new ReadOnlySpan<byte>(name, (int)Math.Min(header.NameLength, Libc.AddressBytes)), out var target)) continue;
-            var position = _book.Owner(target);
-            if (position != AddressBook.Nobody && position != _self) unreachable = unreachable.With(position);
+            var position = _book.FindPeer(target);
+            if (position != AddressBook.NoPeer && position != _self) unreachable = unreachable.With(position);
         }
 
         // If the error queue was full, only SO_ERROR is set. Read it to clear it, or every poll would return immediately.
-        _ = Libc.Get(_descriptor, Libc.SolSocket, Libc.SoError);
+        _ = Libc.GetSocketOption(_descriptor, Libc.SolSocket, Libc.SoError);
         return unreachable;
     }
 
@@ -137,7 +137,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     }
 
     /// <summary>Returns the errno in a <c>sock_extended_err</c> control message (its first field), or 0 if there is none.</summary>
-    private static int ErrnoOf(in Libc.MessageHeader header)
+    private static int ReadExtendedErrno(in Libc.MessageHeader header)
     {
         var at = (byte*)header.Control;
         var end = at + header.ControlLength;
@@ -145,9 +145,9 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         {
             var control = (Libc.ControlHeader*)at;
             if (control->Length < Libc.ControlHeaderBytes) return 0;
-            var isReport = (control->Level == Libc.SolIp && control->Type == Libc.IpRecvErr)
+            var isExtendedError = (control->Level == Libc.SolIp && control->Type == Libc.IpRecvErr)
                 || (control->Level == Libc.SolIpv6 && control->Type == Libc.Ipv6RecvErr);
-            if (isReport) return *(int*)(at + Libc.ControlHeaderBytes);
+            if (isExtendedError) return *(int*)(at + Libc.ControlHeaderBytes);
             at += (control->Length + 7) & ~(nuint)7;
         }
 
@@ -157,26 +157,26 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     /// <summary>Sets the socket options on a best-effort basis. The socket still works if the kernel rejects any of them.</summary>
     private void Configure(int descriptor, bool isV6)
     {
-        if (!Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes)) Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
-        if (!Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes)) Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
-        GrantedBytes = Libc.Get(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
+        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
+        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
+        GrantedBytes = Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
         if (isV6)
         {
-            Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
-            Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6MtuDiscover, Libc.PmtuDiscProbe);
-            Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6RecvErr, 1);
-            Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, LowDelay);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6MtuDiscover, Libc.PmtuDiscProbe);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6RecvErr, 1);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, LowDelay);
         }
         else
         {
-            Libc.TrySet(descriptor, Libc.SolIp, Libc.IpMtuDiscover, Libc.PmtuDiscProbe);
-            Libc.TrySet(descriptor, Libc.SolIp, Libc.IpRecvErr, 1);
-            Libc.TrySet(descriptor, Libc.SolIp, Libc.IpTos, LowDelay);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpMtuDiscover, Libc.PmtuDiscProbe);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpRecvErr, 1);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, LowDelay);
         }
 
-        Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // Must follow the type of service, which also sets the priority.
-        Libc.TrySet(descriptor, Libc.SolUdp, Libc.UdpGro, 1);
-        CanSegment = Libc.TrySet(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
+        Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // Must follow the type of service, which also sets the priority.
+        Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpGro, 1);
+        CanSegment = Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
         SegmentationErrno = 0;
     }
 }

@@ -33,16 +33,16 @@ internal sealed unsafe class Mailbox
     private const int WaitsForAll = 1;
     private const int WaitsForCommands = 2;
 
-    private readonly SafeFileHandle _event;
+    private readonly SafeFileHandle _eventFd;
     private readonly ByteLimit _bytes = new(SubmitBytesMax);
     private readonly ManualResetEventSlim _stop = new();
     private int _state;
-    private int _urgent;
-    private int _urgentTaken;
+    private int _urgentSignalCount;
+    private int _urgentSignalsSeen;
     private ulong _reservedUpTo;
     private ulong _takenUpTo;
     private string? _reservationFailure;
-    private QuorumRecord? _persisted;
+    private QuorumRecord? _persistedQuorum;
     private TableRecord? _persistedTables;
     private bool _leave;
 
@@ -50,16 +50,16 @@ internal sealed unsafe class Mailbox
     {
         var descriptor = Libc.EventDescriptor(0, Libc.SockNonblockCloexec);
         if (descriptor < 0) throw new InvalidOperationException($"eventfd failed: {Libc.Describe(Libc.Errno)}");
-        _event = new SafeFileHandle(descriptor, ownsHandle: true);
-        Submits = new LimitedSubmits(Channel.CreateBounded<Submission>(Bounds(submitCapacity)), _bytes);
-        Commands = Channel.CreateBounded<RingCommand>(Bounds(CommandCapacity));
+        _eventFd = new SafeFileHandle(descriptor, ownsHandle: true);
+        Submits = new ByteLimitedSubmitChannel(Channel.CreateBounded<Submission>(CreateChannelOptions(submitCapacity)), _bytes);
+        Commands = Channel.CreateBounded<RingCommand>(CreateChannelOptions(CommandCapacity));
     }
 
     /// <summary>The queue of client messages. Call <see cref="WakeForSubmit"/> after writing to it.</summary>
     public Channel<Submission> Submits { get; }
 
     /// <summary>The total payload bytes in <see cref="Submits"/>. Can be read on any thread.</summary>
-    public long SubmitBytes => _bytes.Taken;
+    public long SubmitBytes => _bytes.Acquired;
 
     /// <summary>The queue of commands. Call <see cref="Wake"/> after writing to it.</summary>
     public Channel<RingCommand> Commands { get; }
@@ -74,7 +74,7 @@ internal sealed unsafe class Mailbox
     public string? ReservationFailure => Volatile.Read(ref _reservationFailure);
 
     /// <summary>The eventfd that becomes readable when the ring loop is woken.</summary>
-    public int Descriptor => (int)_event.DangerousGetHandle();
+    public int Descriptor => (int)_eventFd.DangerousGetHandle();
 
     /// <summary>Stops the ring loop at its next iteration, and interrupts an injected freeze immediately.</summary>
     public void Stop()
@@ -91,35 +91,35 @@ internal sealed unsafe class Mailbox
     }
 
     /// <summary>Notifies the ring thread that the reservation of ring sequence numbers up to this value is on disk.</summary>
-    public void Reserved(ulong upTo)
+    public void NotifyReserved(ulong upTo)
     {
         Volatile.Write(ref _reservedUpTo, upTo);
         WakeForUrgent();
     }
 
     /// <summary>Notifies the ring thread that this quorum record, and therefore every earlier one, is durable.</summary>
-    public void QuorumPersisted(QuorumRecord record)
+    public void NotifyQuorumPersisted(QuorumRecord record)
     {
-        Volatile.Write(ref _persisted, record);
+        Volatile.Write(ref _persistedQuorum, record);
         WakeForUrgent();
     }
 
     /// <summary>Notifies the ring thread that this record of the replicated tables, and therefore every earlier one, is durable.</summary>
-    public void TablesPersisted(TableRecord record)
+    public void NotifyTablesPersisted(TableRecord record)
     {
         Volatile.Write(ref _persistedTables, record);
         WakeForUrgent();
     }
 
     /// <summary>Notifies the ring thread that a ring sequence reservation could not be written to disk.</summary>
-    public void ReservationFailed(string message)
+    public void NotifyReservationFailed(string message)
     {
         Volatile.Write(ref _reservationFailure, message);
         WakeForUrgent();
     }
 
     /// <summary>Called by the ring thread before it checks the urgent signals (disk writes, leave, stop). A signal set after this call prevents or interrupts the next wait.</summary>
-    public void BeginUrgent() => _urgentTaken = Volatile.Read(ref _urgent);
+    public void AcknowledgeUrgentSignals() => _urgentSignalsSeen = Volatile.Read(ref _urgentSignalCount);
 
     /// <summary>Returns the ring sequence reservation that became durable since the last call, if any. Called on the ring thread.</summary>
     public bool TryTakeReserved(out ulong upTo)
@@ -131,7 +131,7 @@ internal sealed unsafe class Mailbox
     }
 
     /// <summary>Returns the newest quorum record that became durable since the last call, or null. Called on the ring thread.</summary>
-    public QuorumRecord? TryTakePersisted() => Volatile.Read(ref _persisted) is null ? null : Interlocked.Exchange(ref _persisted, null);
+    public QuorumRecord? TryTakePersistedQuorum() => Volatile.Read(ref _persistedQuorum) is null ? null : Interlocked.Exchange(ref _persistedQuorum, null);
 
     /// <summary>Returns the newest record of the replicated tables that became durable since the last call, or null. Called on the ring thread.</summary>
     public TableRecord? TryTakePersistedTables() => Volatile.Read(ref _persistedTables) is null ? null : Interlocked.Exchange(ref _persistedTables, null);
@@ -146,7 +146,7 @@ internal sealed unsafe class Mailbox
         // This thread writes the state and then checks the queues. Posting threads enqueue and then check the state. At least one of them sees the other's write, so no wake-up is lost.
         Interlocked.Exchange(ref _state, wantsSubmits ? WaitsForAll : WaitsForCommands);
         var isEmpty = Commands.Reader.Count == 0 && (!wantsSubmits || Submits.Reader.Count == 0)
-            && Volatile.Read(ref _urgent) == _urgentTaken;
+            && Volatile.Read(ref _urgentSignalCount) == _urgentSignalsSeen;
         if (!isEmpty) EndWait();
         return isEmpty;
     }
@@ -165,14 +165,14 @@ internal sealed unsafe class Mailbox
     public void Wake()
     {
         Interlocked.MemoryBarrier();
-        if (Volatile.Read(ref _state) != Busy && Interlocked.Exchange(ref _state, Busy) != Busy) Ring();
+        if (Volatile.Read(ref _state) != Busy && Interlocked.Exchange(ref _state, Busy) != Busy) SignalEventFd();
     }
 
     /// <summary>Wakes the ring loop if it is waiting and can accept client messages.</summary>
     public void WakeForSubmit()
     {
         Interlocked.MemoryBarrier();
-        if (Volatile.Read(ref _state) == WaitsForAll && Interlocked.CompareExchange(ref _state, Busy, WaitsForAll) == WaitsForAll) Ring();
+        if (Volatile.Read(ref _state) == WaitsForAll && Interlocked.CompareExchange(ref _state, Busy, WaitsForAll) == WaitsForAll) SignalEventFd();
     }
 
     /// <summary>Rejects further work and fails everything that is still queued. Called by the ring thread as it exits.</summary>
@@ -180,20 +180,20 @@ internal sealed unsafe class Mailbox
     {
         Submits.Writer.TryComplete();
         Commands.Writer.TryComplete();
-        while (Submits.Reader.TryRead(out var submission)) submission.Refuse();
+        while (Submits.Reader.TryRead(out var submission)) submission.RejectAll();
         while (Commands.Reader.TryRead(out var command)) command.Abandon(reason);
     }
 
-    private static BoundedChannelOptions Bounds(int capacity) =>
+    private static BoundedChannelOptions CreateChannelOptions(int capacity) =>
         new(capacity) { SingleReader = true, AllowSynchronousContinuations = false, FullMode = BoundedChannelFullMode.Wait };
 
     private void WakeForUrgent()
     {
-        Interlocked.Increment(ref _urgent);
+        Interlocked.Increment(ref _urgentSignalCount);
         Wake();
     }
 
-    private void Ring()
+    private void SignalEventFd()
     {
         ulong one = 1;
         _ = Libc.Write(Descriptor, &one, sizeof(ulong)); // Fails only if the eventfd counter is full, in which case the loop wakes anyway.

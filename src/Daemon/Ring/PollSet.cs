@@ -11,7 +11,7 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
     /// <summary>Removes all descriptors from the set.</summary>
     public void Clear() => _count = 0;
 
-    /// <summary>Adds a descriptor and returns its index for use with <see cref="Returned"/>.</summary>
+    /// <summary>Adds a descriptor and returns its index for use with <see cref="GetReadyEvents"/>.</summary>
     public int Add(int descriptor, short events)
     {
         if (_count == capacity) throw new InvalidOperationException($"the poll set is limited to {capacity} descriptors");
@@ -20,7 +20,7 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
     }
 
     /// <summary>Returns the events (revents) that the last wait reported for an entry, or 0 if there were none.</summary>
-    public short Returned(int place) => _entries[place].Returned;
+    public short GetReadyEvents(int index) => _entries[index].Returned;
 
     /// <summary>Blocks until a descriptor is ready or the timeout expires. A null timeout waits indefinitely. Returns early if interrupted by a signal.</summary>
     public void Wait(long? nanoseconds)
@@ -38,7 +38,7 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
 
         if (ready >= 0) return;
         var errno = Libc.Errno;
-        for (var place = 0; place < _count; place++) _entries[place].Returned = 0;
+        for (var index = 0; index < _count; index++) _entries[index].Returned = 0;
         if (errno != Libc.Eintr) throw new InvalidOperationException($"ppoll failed: {Libc.Describe(errno)}");
     }
 

@@ -57,14 +57,14 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
     public bool IsTruncated(int message) => (_headers[message].Header.Flags & Libc.MsgTrunc) != 0;
 
     /// <summary>Reads the source address of a message. Returns false if it is not an IPv4 or IPv6 address.</summary>
-    public bool TrySource(int message, out WireAddress source) =>
+    public bool TryGetSource(int message, out WireAddress source) =>
         WireAddress.TryRead(new ReadOnlySpan<byte>(_names + (message * NameBytes), (int)Math.Min(_headers[message].Header.NameLength, NameBytes)), out source);
 
     /// <summary>Returns the size of each datagram in a message (the last may be shorter). This is the size that UDP_GRO reported, or else the size of the whole message.</summary>
     public int SegmentBytes(int message)
     {
         ref var header = ref _headers[message].Header;
-        var whole = Math.Max((int)_headers[message].Length, 1);
+        var messageBytes = Math.Max((int)_headers[message].Length, 1);
         var at = (byte*)header.Control;
         var end = at + header.ControlLength;
         while (at + Libc.ControlHeaderBytes <= end)
@@ -74,13 +74,13 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
             if (control->Level == Libc.SolUdp && control->Type == Libc.UdpGro && control->Length >= Libc.ControlHeaderBytes + sizeof(int))
             {
                 var size = *(int*)(at + Libc.ControlHeaderBytes);
-                return size > 0 && size < whole ? size : whole;
+                return size > 0 && size < messageBytes ? size : messageBytes;
             }
 
             at += (control->Length + 7) & ~(nuint)7;
         }
 
-        return whole;
+        return messageBytes;
     }
 
     public void Dispose()

@@ -14,8 +14,8 @@ internal abstract record RingEvent(Instant Now)
     public sealed record Quorum(QuorumState State, Instant Now) : RingEvent(Now);
 
     /// <summary>An event that the node's protocol core reported.</summary>
-    public sealed record OfNode(NodeFact Fact, Instant Now) : RingEvent(Now);
+    public sealed record FromNode(NodeLogEvent Fact, Instant Now) : RingEvent(Now);
 
     /// <summary>An event that the ring thread's I/O layer reported.</summary>
-    public sealed record OfHost(RingHostFact Fact, Instant Now) : RingEvent(Now);
+    public sealed record FromHost(RingHostEvent Fact, Instant Now) : RingEvent(Now);
 }

@@ -15,10 +15,10 @@ internal sealed record RingExit(int Code, string Message);
 /// <summary>The state that a query can read on the ring thread. Copy the values that you need, and do not keep references.</summary>
 /// <param name="Node">The protocol core. A query must not modify it.</param>
 /// <param name="Now">The current time.</param>
-/// <param name="Io">The socket counters, indexed by link.</param>
+/// <param name="LinkCounters">The socket counters, indexed by link.</param>
 /// <param name="Tripwires">The nodes with an established tripwire connection.</param>
-/// <param name="Turns">The number of ring loop iterations since the start.</param>
-internal readonly record struct RingView(MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> Io, NodeSet Tripwires, long Turns);
+/// <param name="Iterations">The number of ring loop iterations since the start.</param>
+internal readonly record struct RingQueryContext(MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> LinkCounters, NodeSet Tripwires, long Iterations);
 
 /// <summary>Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.</summary>
 /// <remarks>All public members are thread-safe. Callbacks run on the ring thread and must not block.</remarks>
@@ -32,11 +32,11 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     private readonly Mailbox _mailbox;
     private readonly RingLoop _loop;
 
-    private RingHost(RingHostOptions options, NodeStart start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingPorts? ports)
+    private RingHost(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingTransport? transport)
     {
         _options = options;
         _mailbox = new Mailbox(options.SubmitCapacity);
-        _loop = new RingLoop(options, start, ciphers, Clock, _mailbox, observer, reservations, this, ports);
+        _loop = new RingLoop(options, start, ciphers, Clock, _mailbox, observer, reservations, this, transport);
     }
 
     /// <summary>The monotonic clock that the ring thread uses.</summary>
@@ -53,7 +53,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Binds the links, creates the node and starts the ring thread.</summary>
     /// <exception cref="LinkBindException">No link can be bound (exit code 74). The message lists each address with its errno.</exception>
-    public static RingHost Start(RingHostOptions options, NodeStart start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations)
+    public static RingHost Start(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations)
     {
         var host = Open(options, start, ciphers, observer, reservations);
         new Thread(host.Run) { Name = "ring", IsBackground = true }.Start();
@@ -66,11 +66,11 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     /// <param name="ciphers">Encrypts and authenticates datagrams.</param>
     /// <param name="observer">Receives the node's events.</param>
     /// <param name="reservations">Writes the node's durable state to disk.</param>
-    /// <param name="ports">A transport to use instead of real sockets, or null.</param>
+    /// <param name="transport">A transport to use instead of real sockets, or null.</param>
     /// <exception cref="LinkBindException">No link can be bound.</exception>
-    public static RingHost Open(RingHostOptions options, NodeStart start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingPorts? ports = null)
+    public static RingHost Open(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingTransport? transport = null)
     {
-        var host = new RingHost(options, start, ciphers, observer, reservations, ports);
+        var host = new RingHost(options, start, ciphers, observer, reservations, transport);
         try
         {
             host._loop.Open();
@@ -86,7 +86,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Queues a message without waking the ring thread, so that a batch needs only one wake-up. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
     /// <remarks>Call <see cref="WakeForSubmits"/> afterwards, and before waiting for any of the queued messages.</remarks>
-    public bool TryQueue(in Submission submission) => _mailbox.Submits.Writer.TryWrite(submission);
+    public bool TryEnqueueWithoutWake(in Submission submission) => _mailbox.Submits.Writer.TryWrite(submission);
 
     /// <summary>Wakes the ring thread to process the queued messages.</summary>
     public void WakeForSubmits() => _mailbox.WakeForSubmit();
@@ -94,7 +94,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     /// <summary>Queues a message and wakes the ring thread. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
     public bool TrySubmit(in Submission submission)
     {
-        if (!TryQueue(submission)) return false;
+        if (!TryEnqueueWithoutWake(submission)) return false;
         WakeForSubmits();
         return true;
     }
@@ -112,14 +112,14 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Runs <paramref name="read"/> on the ring thread and returns its result. Use it to read status and counters.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
-    public Task<T> QueryAsync<T>(Func<RingView, T> read, CancellationToken cancellationToken) =>
-        ActAsync(loop => read(loop.View), cancellationToken);
+    public Task<T> QueryAsync<T>(Func<RingQueryContext, T> read, CancellationToken cancellationToken) =>
+        InvokeAsync(loop => read(loop.QueryContext), cancellationToken);
 
-    /// <summary>Runs <paramref name="act"/> on the ring thread and returns its result. Cancellation only ends the wait, so the function may still run.</summary>
+    /// <summary>Runs <paramref name="action"/> on the ring thread and returns its result. Cancellation only ends the wait, so the function may still run.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
-    public async Task<T> ActAsync<T>(Func<RingLoop, T> act, CancellationToken cancellationToken)
+    public async Task<T> InvokeAsync<T>(Func<RingLoop, T> action, CancellationToken cancellationToken)
     {
-        var call = new Call<T>(act);
+        var call = new InvokeCommand<T>(action);
         await PostAsync(call, cancellationToken);
         return await call.Result.WaitAsync(cancellationToken);
     }
@@ -134,7 +134,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         }
         catch (ChannelClosedException)
         {
-            throw await StoppedAsync();
+            throw await CreateStoppedExceptionAsync();
         }
 
         _mailbox.Wake();
@@ -142,21 +142,21 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Runs an action on the ring thread and waits for it to finish. Cancellation only ends the wait, so the action may still run.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
-    public Task ActAsync(Action<RingLoop> act, CancellationToken cancellationToken) => ActAsync(
+    public Task InvokeAsync(Action<RingLoop> action, CancellationToken cancellationToken) => InvokeAsync(
         loop =>
         {
-            act(loop);
+            action(loop);
             return true;
         },
         cancellationToken);
 
     /// <summary>Passes the witness's latest response to the node. Cancellation only ends the wait, so the node may still receive the response.</summary>
-    /// <param name="answer">The response, passed again on every renewal. Null if there is no longer a valid response.</param>
-    /// <param name="until">The expiry of the vote grant on the <see cref="BootClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
+    /// <param name="response">The response, passed again on every renewal. Null if there is no longer a valid response.</param>
+    /// <param name="grantExpiry">The expiry of the vote grant on the <see cref="BootClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
-    public Task TellWitnessAsync(WitnessAnswer? answer, Instant until, CancellationToken cancellationToken) =>
-        ActAsync(loop => loop.TellWitness(answer, until), cancellationToken);
+    public Task ReportWitnessResponseAsync(WitnessResponse? response, Instant grantExpiry, CancellationToken cancellationToken) =>
+        InvokeAsync(loop => loop.ReportWitnessResponse(response, grantExpiry), cancellationToken);
 
     /// <summary>Replaces all fault injection rules.</summary>
     /// <exception cref="InvalidOperationException">The daemon was started without --allow-fault-injection.</exception>
@@ -169,7 +169,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
             if (!(rule.Loss is >= 0 and <= 1)) throw new ArgumentException($"the loss probability must be between 0 and 1, but is {rule.Loss}", nameof(rules));
         }
 
-        return ActAsync(loop => loop.SetFaults([.. rules]), cancellationToken);
+        return InvokeAsync(loop => loop.SetFaults([.. rules]), cancellationToken);
     }
 
     /// <summary>Suspends the ring thread to simulate a stalled host. Completes just before the thread is suspended.</summary>
@@ -180,16 +180,16 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         CheckFaultsAllowed();
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, FreezeMax);
-        return ActAsync(loop => loop.Freeze(duration), cancellationToken);
+        return InvokeAsync(loop => loop.Freeze(duration), cancellationToken);
     }
 
-    void IReservationSink.Reserved(ulong upTo) => _mailbox.Reserved(upTo);
+    void IReservationSink.Reserved(ulong upTo) => _mailbox.NotifyReserved(upTo);
 
-    void IReservationSink.QuorumPersisted(QuorumRecord record) => _mailbox.QuorumPersisted(record);
+    void IReservationSink.QuorumPersisted(QuorumRecord record) => _mailbox.NotifyQuorumPersisted(record);
 
-    void IReservationSink.TablesPersisted(TableRecord record) => _mailbox.TablesPersisted(record);
+    void IReservationSink.TablesPersisted(TableRecord record) => _mailbox.NotifyTablesPersisted(record);
 
-    void IReservationSink.ReservationFailed(string message) => _mailbox.ReservationFailed(message);
+    void IReservationSink.ReservationFailed(string message) => _mailbox.NotifyReservationFailed(message);
 
     /// <summary>Stops the ring thread without leaving the cluster gracefully, as tests do. The sockets close, so peers see a process crash.</summary>
     public async ValueTask DisposeAsync()
@@ -202,11 +202,11 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     public void Run()
     {
         var exit = _loop.Run();
-        HighestSequence = _loop.View.Node.HighestSequence;
+        HighestSequence = _loop.QueryContext.Node.HighestSequence;
         _loop.Dispose();
         try
         {
-            _loop.RefuseHeld();
+            _loop.RejectHeldSubmission();
             _mailbox.Close(new RingStoppedException(exit.Message));
         }
         catch (Exception error)
@@ -226,13 +226,13 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         }
         catch (ChannelClosedException)
         {
-            throw await StoppedAsync();
+            throw await CreateStoppedExceptionAsync();
         }
 
         _mailbox.WakeForSubmit();
     }
 
-    private async Task<RingStoppedException> StoppedAsync() => new((await Completion).Message);
+    private async Task<RingStoppedException> CreateStoppedExceptionAsync() => new((await Completion).Message);
 
     private void CheckFaultsAllowed()
     {
@@ -241,7 +241,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     }
 
     /// <summary>A command that runs a function on the ring thread and passes its result to an awaiting caller.</summary>
-    private sealed class Call<T>(Func<RingLoop, T> function) : RingCommand
+    private sealed class InvokeCommand<T>(Func<RingLoop, T> function) : RingCommand
     {
         private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -33,8 +33,8 @@ internal sealed record RingHostOptions
     public int SubmitCapacity { get; init; } = 4096;
 
     /// <summary>The maximum number of client messages processed per loop iteration, so that they never delay incoming datagrams for long.</summary>
-    public int SubmitsPerTurn { get; init; } = 512;
+    public int SubmitsPerIteration { get; init; } = 512;
 
     /// <summary>The limit on the client payload bytes processed per loop iteration.</summary>
-    public int SubmitBytesPerTurn { get; init; } = 1024 * 1024;
+    public int SubmitBytesPerIteration { get; init; } = 1024 * 1024;
 }

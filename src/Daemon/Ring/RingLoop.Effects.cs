@@ -11,7 +11,7 @@ internal sealed partial class RingLoop : INodeEffects
     INodeObserver INodeEffects.Observer => Observer;
 
     void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
-        _ports.Transmit(link, targets, datagrams, segmentBytes);
+        _transport.Transmit(link, targets, datagrams, segmentBytes);
 
     void INodeEffects.PersistQuorum(QuorumRecord record) => _reservations.Persist(record, _reservationSink);
 
@@ -19,9 +19,9 @@ internal sealed partial class RingLoop : INodeEffects
 
     void INodeEffects.Reserve(ulong upTo) => _reservations.Request(upTo, _reservationSink);
 
-    void INodeEffects.Neighbours(NodeSet neighbours) => _ports.SetNeighbours(_now, neighbours);
+    void INodeEffects.Neighbours(NodeSet neighbours) => _transport.SetNeighbours(_now, neighbours);
 
-    void INodeEffects.DiscardReceived() => _ports.Discard();
+    void INodeEffects.DiscardReceived() => _transport.Discard();
 
     void INodeEffects.Left()
     {

@@ -10,22 +10,22 @@ namespace Membership.Daemon.Ring;
 /// </content>
 internal sealed partial class RingLoop
 {
-    private readonly InputMeter _meter = new();
+    private readonly InputCpuMeter _meter = new();
     private TimeSpan _linkDown;
-    private Instant _votesEnd = Instant.Never;   // Measured on the BootClock.
+    private Instant _witnessGrantExpiry = Instant.Never;   // Measured on the BootClock.
 
-    /// <summary>Passes the witness's latest response to the node. See <see cref="RingHost.TellWitnessAsync"/>.</summary>
-    public void TellWitness(WitnessAnswer? answer, Instant until)
+    /// <summary>Passes the witness's latest response to the node. See <see cref="RingHost.ReportWitnessResponseAsync"/>.</summary>
+    public void ReportWitnessResponse(WitnessResponse? response, Instant grantExpiry)
     {
-        var isGranted = answer is { IsGranted: true };
-        _votesEnd = isGranted ? until : Instant.Never;
-        _node.OnWitness(_now, isGranted ? answer! with { Until = _now + (until - BootClock.Now) } : answer, this);   // A grant implies a non-null response.
+        var isGranted = response is { IsGranted: true };
+        _witnessGrantExpiry = isGranted ? grantExpiry : Instant.Never;
+        _node.OnWitness(_now, isGranted ? response! with { Until = _now + (grantExpiry - BootClock.Now) } : response, this);   // A grant implies a non-null response.
     }
 
     private void BeginInput()
     {
         _now = _clock.Now;
-        if (_votesEnd != Instant.Never && BootClock.Now >= _votesEnd) TellWitness(null, Instant.Never);
+        if (_witnessGrantExpiry != Instant.Never && BootClock.Now >= _witnessGrantExpiry) ReportWitnessResponse(null, Instant.Never);
         _meter.Begin(_now);
     }
 
@@ -33,19 +33,19 @@ internal sealed partial class RingLoop
     private Instant EndInput()
     {
         var ended = _clock.Now;
-        if (_meter.End(ended) is { } processor) TellTime(Describe.Of(_node.LastInput), processor);
+        if (_meter.End(ended) is { } cpuTime) ReportInputCpuTime(Describe.Format(_node.LastInput), cpuTime);
         return ended;
     }
 
     /// <summary>Finishes measuring a command. A command that gave the node no input is recorded as a query.</summary>
     private void EndCommand()
     {
-        if (_meter.End(_clock.Now) is { } processor) TellTime(_node.LastInput.At == _now ? Describe.Of(_node.LastInput) : "query", processor);
+        if (_meter.End(_clock.Now) is { } cpuTime) ReportInputCpuTime(_node.LastInput.At == _now ? Describe.Format(_node.LastInput) : "query", cpuTime);
     }
 
-    private void TellTime(string input, TimeSpan processor)
+    private void ReportInputCpuTime(string input, TimeSpan cpuTime)
     {
-        _observer.InputTook(input, processor, _now);
-        if (processor > _linkDown / 3) OnFact(new RingHostFact.SlowInput(input, processor, _linkDown));
+        _observer.OnInputMeasured(input, cpuTime, _now);
+        if (cpuTime > _linkDown / 3) OnHostEvent(new RingHostEvent.SlowInput(input, cpuTime, _linkDown));
     }
 }

@@ -8,21 +8,21 @@ namespace Membership.Daemon.Ring;
 internal sealed partial class RingLoop
 {
     /// <summary>Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send queue is full, the rest of the current submission is held and later ones stay in the channel.</summary>
-    private void TakeSubmits()
+    private void ProcessSubmissions()
     {
         BeginInput();
         var submits = 0;
         var bytes = 0;
-        while (submits < _options.SubmitsPerTurn && bytes < _options.SubmitBytesPerTurn && (_isHolding || _mailbox.Submits.Reader.TryRead(out _held)))
+        while (submits < _options.SubmitsPerIteration && bytes < _options.SubmitBytesPerIteration && (_isHolding || _mailbox.Submits.Reader.TryRead(out _held)))
         {
             _isHolding = true;
             var result = Submit(_held);
             if (result.Status is GroupStatus.QueueFull) break;
-            if (result.Status is GroupStatus.Accepted) Observer.Accepted(result.Counter);
+            if (result.Status is GroupStatus.Accepted) Observer.OnMessageAccepted(result.Counter);
             submits++;
             bytes += _held.Payload.Length;
             _hasReported = true;
-            _isHolding = _held.Answer(result);
+            _isHolding = _held.CompleteAndAdvance(result);
             if (!_isHolding) _held = default;
         }
 

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>The real network transport of a node. Polls its UDP sockets, tripwires and local client sockets together. After <see cref="Open"/>, use only on the ring thread.</summary>
-internal sealed class RingSockets : IRingPorts
+internal sealed class RingSockets : IRingTransport
 {
     private readonly DatagramIo _io;
     private readonly Tripwires _tripwires;
@@ -11,46 +11,46 @@ internal sealed class RingSockets : IRingPorts
     private readonly PollSet _poll;
     private readonly RingPeer _self;
     private NodeTable _nodes;
-    private int _clientsPlace;
-    private int _tripwiresPlace;
+    private int _clientsPollIndex;
+    private int _tripwiresPollIndex;
 
     public RingSockets(NodeTable nodes, RingHostOptions options, InjectedFaults? faults)
     {
         _nodes = nodes;
         _self = options.Peers.First(peer => peer.Node == options.Self);
         _io = new DatagramIo(nodes, options, faults);
-        _tripwires = new Tripwires(_io.Books, nodes.Position(options.Self), nodes.Count, options.TripwireRetry, options.BindRetry);
-        _poll = new PollSet(3 + _io.Books.Count);
+        _tripwires = new Tripwires(_io.AddressBooks, nodes.Position(options.Self), nodes.Count, options.TripwireRetry, options.BindRetry);
+        _poll = new PollSet(3 + _io.AddressBooks.Count);
     }
 
     public IReadOnlyList<LinkCounters> Counters => _io.Counters;
 
-    public NodeSet Established => _tripwires.Established;
+    public NodeSet EstablishedTripwires => _tripwires.Established;
 
     public Instant NextDeadline => _io.NextDeadline < _tripwires.NextDeadline ? _io.NextDeadline : _tripwires.NextDeadline;
 
-    public void Open(Instant now, IDatagramReader reader)
+    public void Open(Instant now, IDatagramHandler handler)
     {
-        _io.Open(now, reader);
-        _tripwires.Listen(now, reader);
+        _io.Open(now, handler);
+        _tripwires.Listen(now, handler);
     }
 
-    public bool Wait(int wake, long? nanoseconds)
+    public bool Wait(int wakeDescriptor, long? nanoseconds)
     {
         _poll.Clear();
-        var place = _poll.Add(wake, Libc.PollIn);
-        _clientsPlace = _poll.Add(_clients.Descriptor, Libc.PollIn);
-        _tripwiresPlace = _poll.Add(_tripwires.Descriptor, Libc.PollIn);
+        var wakePollIndex = _poll.Add(wakeDescriptor, Libc.PollIn);
+        _clientsPollIndex = _poll.Add(_clients.Descriptor, Libc.PollIn);
+        _tripwiresPollIndex = _poll.Add(_tripwires.Descriptor, Libc.PollIn);
         _io.AddTo(_poll);
         _poll.Wait(nanoseconds);
-        return _poll.Returned(place) != 0;
+        return _poll.GetReadyEvents(wakePollIndex) != 0;
     }
 
     public ClientSockets Clients => _clients;
 
-    public void CallClients()
+    public void DispatchReadableClients()
     {
-        if (_poll.Returned(_clientsPlace) != 0) _clients.Call();
+        if (_poll.GetReadyEvents(_clientsPollIndex) != 0) _clients.DispatchReadable();
     }
 
     public void Pause(TimeSpan time)
@@ -59,11 +59,11 @@ internal sealed class RingSockets : IRingPorts
         _poll.Wait((long)time.TotalNanoseconds);
     }
 
-    public NodeSet Receive(IDatagramReader reader) => _io.Receive(_poll, reader);
+    public NodeSet Receive(IDatagramHandler handler) => _io.Receive(_poll, handler);
 
-    public void ReceiveWaiting(IDatagramReader reader) => _io.ReceiveWaiting(reader);
+    public void ReceivePending(IDatagramHandler handler) => _io.ReceivePending(handler);
 
-    public NodeSet CollectClosed(Instant now) => _poll.Returned(_tripwiresPlace) != 0 ? _tripwires.Collect(now) : NodeSet.Empty;
+    public NodeSet CollectClosedTripwires(Instant now) => _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectClosed(now) : NodeSet.Empty;
 
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) => _io.Transmit(link, targets, datagrams, segmentBytes);
 
@@ -71,7 +71,7 @@ internal sealed class RingSockets : IRingPorts
 
     public void SetNeighbours(Instant now, NodeSet neighbours) => _tripwires.SetNeighbours(now, neighbours);
 
-    public IReadOnlyList<NodeId> Strangers => _io.Strangers;
+    public IReadOnlyList<NodeId> UnconfiguredNodes => _io.UnconfiguredNodes;
 
     public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
@@ -81,11 +81,11 @@ internal sealed class RingSockets : IRingPorts
         _nodes = nodes;
     }
 
-    public void OnTick(Instant now, IDatagramReader reader)
+    public void OnTick(Instant now, IDatagramHandler handler)
     {
-        _io.OnTick(now, reader);
-        _io.ReportSegmentation(reader);
-        _tripwires.OnTick(now, reader);
+        _io.OnTick(now, handler);
+        _io.ReportSegmentation(handler);
+        _tripwires.OnTick(now, handler);
     }
 
     public void Dispose()

@@ -10,27 +10,27 @@ namespace Membership.Daemon.Ring;
 /// <param name="Slot">The slot of the sender's group membership, or 0 for a raw ring message that belongs to no group.</param>
 /// <param name="Sink">Receives the result of each message.</param>
 /// <param name="Tag">Identifies the current message to the sink. It increases by one for each following message.</param>
-/// <param name="Following">The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.</param>
-internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitSink Sink, ulong Tag, ReadOnlyMemory<byte> Following = default)
+/// <param name="FollowingPayloads">The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.</param>
+internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitSink Sink, ulong Tag, ReadOnlyMemory<byte> FollowingPayloads = default)
 {
     /// <summary>The number of payload bytes that this submission keeps in use.</summary>
-    public readonly int Bytes => Payload.Length + Following.Length;
+    public readonly int Bytes => Payload.Length + FollowingPayloads.Length;
 
     /// <summary>Reports the result of <see cref="Payload"/> to the sink and advances to the next message. Returns false if there is none.</summary>
-    public bool Answer(SendResult result)
+    public bool CompleteAndAdvance(SendResult result)
     {
-        Sink.Submitted(Tag, result, isLast: Following.IsEmpty);
-        var fields = new WireReader(Following.Span);
+        Sink.OnSubmitResult(Tag, result, isLast: FollowingPayloads.IsEmpty);
+        var fields = new WireReader(FollowingPayloads.Span);
         if (!fields.Next()) return false;
-        var end = Following.Length - fields.Left;
-        (Payload, Following) = (Following[(end - fields.Bytes.Length)..end], Following[end..]);
+        var end = FollowingPayloads.Length - fields.Left;
+        (Payload, FollowingPayloads) = (FollowingPayloads[(end - fields.Bytes.Length)..end], FollowingPayloads[end..]);
         Tag++;
         return true;
     }
 
     /// <summary>Fails all remaining messages because the ring thread has stopped.</summary>
-    public void Refuse()
+    public void RejectAll()
     {
-        while (Answer(new SendResult(GroupStatus.NotRunning, 0))) { }
+        while (CompleteAndAdvance(new SendResult(GroupStatus.NotRunning, 0))) { }
     }
 }

@@ -15,7 +15,7 @@ internal sealed unsafe class Tripwires : IDisposable
 {
     private const int Backlog = 16;
 
-    private const uint Breaks = Libc.EpollIn | Libc.EpollRdHup;
+    private const uint DisconnectEvents = Libc.EpollIn | Libc.EpollRdHup;
 
     /// <summary>The idle time before the first TCP keepalive probe. With three unanswered probes one second apart, a connection to a dead host closes after 7 s.</summary>
     private const int KeepAliveSeconds = 4;
@@ -23,26 +23,26 @@ internal sealed unsafe class Tripwires : IDisposable
     private const int KeepAliveCount = 3;
 
     /// <summary>The maximum number of connections accepted from one listener per loop iteration.</summary>
-    private const int AcceptsPerTurn = 16;
+    private const int AcceptsPerIteration = 16;
 
-    private readonly IReadOnlyList<AddressBook> _books;
+    private readonly IReadOnlyList<AddressBook> _addressBooks;
     private readonly TimeSpan _retry;
     private readonly TimeSpan _bindRetry;
     private readonly Listener[] _listeners;
     private readonly Epoll _epoll = new(LinkId.Max + (2 * NodeTable.Max));   // The maximum number of open descriptors.
-    private Outgoing[] _outgoing = NoneOutgoing();
-    private Accepted[] _accepted = NoneAccepted();
+    private OutgoingConnection[] _outgoing = CreateOutgoingSlots();
+    private AcceptedConnection[] _accepted = CreateAcceptedSlots();
     private int _self;
-    private int _nodes;
+    private int _nodeCount;
     private NodeSet _neighbours;
-    private Instant _nextListen = Instant.Never;
-    private Instant _acceptAgain = Instant.Never;
+    private Instant _nextListenAt = Instant.Never;
+    private Instant _nextAcceptAt = Instant.Never;
 
     public Tripwires(IReadOnlyList<AddressBook> books, int self, int nodes, TimeSpan retry, TimeSpan bindRetry)
     {
-        _books = books;
+        _addressBooks = books;
         _self = self;
-        _nodes = nodes;
+        _nodeCount = nodes;
         _retry = retry;
         _bindRetry = bindRetry;
         _listeners = new Listener[books.Count];
@@ -56,7 +56,7 @@ internal sealed unsafe class Tripwires : IDisposable
         Established,
     }
 
-    /// <summary>The epoll descriptor, which becomes readable when <see cref="Collect"/> has events to process.</summary>
+    /// <summary>The epoll descriptor, which becomes readable when <see cref="CollectClosed"/> has events to process.</summary>
     public int Descriptor => _epoll.Descriptor;
 
     /// <summary>The nodes with an established incoming or outgoing connection. Used for status and tests.</summary>
@@ -65,10 +65,10 @@ internal sealed unsafe class Tripwires : IDisposable
         get
         {
             var established = NodeSet.Empty;
-            for (var i = 0; i < _nodes; i++)
+            for (var i = 0; i < _nodeCount; i++)
             {
                 if (_outgoing[i].Stage is Stage.Established) established = established.With(i);
-                if (_accepted[i].Descriptor >= 0 && _accepted[i].Owner != AddressBook.Nobody) established = established.With(_accepted[i].Owner);
+                if (_accepted[i].Descriptor >= 0 && _accepted[i].PeerPosition != AddressBook.NoPeer) established = established.With(_accepted[i].PeerPosition);
             }
 
             return established;
@@ -80,10 +80,10 @@ internal sealed unsafe class Tripwires : IDisposable
     {
         get
         {
-            var next = _nextListen < _acceptAgain ? _nextListen : _acceptAgain;
+            var next = _nextListenAt < _nextAcceptAt ? _nextListenAt : _nextAcceptAt;
             foreach (var position in _neighbours)
             {
-                if (_outgoing[position].Stage is not Stage.Established && _outgoing[position].Next < next) next = _outgoing[position].Next;
+                if (_outgoing[position].Stage is not Stage.Established && _outgoing[position].NextAttemptAt < next) next = _outgoing[position].NextAttemptAt;
             }
 
             return next;
@@ -93,19 +93,19 @@ internal sealed unsafe class Tripwires : IDisposable
     /// <summary>Sets the ring neighbours to which outgoing connections are maintained.</summary>
     public void SetNeighbours(Instant now, NodeSet neighbours)
     {
-        foreach (var position in neighbours - _neighbours) _outgoing[position].Next = now;
+        foreach (var position in neighbours - _neighbours) _outgoing[position].NextAttemptAt = now;
         _neighbours = neighbours.Without(_self);
     }
 
     /// <summary>Applies a new node table. Keeps the connections to remaining nodes, even if their addresses changed, and closes those to removed nodes.</summary>
-    public void Reconfigure(NodeTable before, NodeTable nodes)
+    public void Reconfigure(NodeTable oldNodes, NodeTable nodes)
     {
         var (outgoing, accepted) = (_outgoing, _accepted);
-        (_outgoing, _accepted) = (NoneOutgoing(), NoneAccepted());
+        (_outgoing, _accepted) = (CreateOutgoingSlots(), CreateAcceptedSlots());
         var neighbours = NodeSet.Empty;
-        for (var i = 0; i < before.Count; i++)
+        for (var i = 0; i < oldNodes.Count; i++)
         {
-            if (!nodes.TryPosition(before[i], out var position))
+            if (!nodes.TryGetPosition(oldNodes[i], out var position))
             {
                 Close(ref outgoing[i].Descriptor);
                 continue;
@@ -115,35 +115,35 @@ internal sealed unsafe class Tripwires : IDisposable
             if (_neighbours.Contains(i)) neighbours = neighbours.With(position);
         }
 
-        (_neighbours, _self, _nodes) = (neighbours, nodes.Position(before[_self]), nodes.Count);
-        foreach (var wire in accepted.Where(static wire => wire.Descriptor >= 0).OrderByDescending(static wire => wire.Owner)) Keep(wire, before, nodes);   // Connections from unidentified peers get the remaining slots.
+        (_neighbours, _self, _nodeCount) = (neighbours, nodes.Position(oldNodes[_self]), nodes.Count);
+        foreach (var connection in accepted.Where(static connection => connection.Descriptor >= 0).OrderByDescending(static connection => connection.PeerPosition)) KeepAcceptedConnection(connection, oldNodes, nodes);   // Connections from unidentified peers get the remaining slots.
     }
 
     /// <summary>Retries the listeners and outgoing connections that are due.</summary>
-    public void OnTick(Instant now, IDatagramReader reader)
+    public void OnTick(Instant now, IDatagramHandler handler)
     {
-        if (now >= _nextListen) Listen(now, reader);
-        if (now >= _acceptAgain) WatchListeners(now);
+        if (now >= _nextListenAt) Listen(now, handler);
+        if (now >= _nextAcceptAt) WatchListeners(now);
         foreach (var position in _neighbours)
         {
-            ref var wire = ref _outgoing[position];
-            if (wire.Stage is Stage.Established || now < wire.Next) continue;
-            Close(ref wire.Descriptor);
+            ref var connection = ref _outgoing[position];
+            if (connection.Stage is Stage.Established || now < connection.NextAttemptAt) continue;
+            Close(ref connection.Descriptor);
             Connect(now, position);
         }
     }
 
     /// <summary>Processes the pending socket events and returns the nodes whose established connection closed.</summary>
-    public NodeSet Collect(Instant now)
+    public NodeSet CollectClosed(Instant now)
     {
-        var ready = _epoll.Look();
+        var ready = _epoll.PollReady();
         var broken = NodeSet.Empty;
-        for (var i = 0; i < _nodes; i++)
+        for (var i = 0; i < _nodeCount; i++)
         {
             if (ready.Contains(_accepted[i].Descriptor))
             {
                 Close(ref _accepted[i].Descriptor);
-                if (_accepted[i].Owner != AddressBook.Nobody) broken = broken.With(_accepted[i].Owner);
+                if (_accepted[i].PeerPosition != AddressBook.NoPeer) broken = broken.With(_accepted[i].PeerPosition);
             }
 
             if (!ready.Contains(_outgoing[i].Descriptor)) continue;
@@ -155,7 +155,7 @@ internal sealed unsafe class Tripwires : IDisposable
 
             Close(ref _outgoing[i].Descriptor);
             _outgoing[i].Stage = Stage.Idle;
-            _outgoing[i].Next = now + _retry;
+            _outgoing[i].NextAttemptAt = now + _retry;
             broken = broken.With(i);
         }
 
@@ -172,7 +172,7 @@ internal sealed unsafe class Tripwires : IDisposable
     public void Dispose()
     {
         for (var i = 0; i < _listeners.Length; i++) Close(ref _listeners[i].Descriptor);
-        for (var i = 0; i < _nodes; i++)
+        for (var i = 0; i < _nodeCount; i++)
         {
             Close(ref _outgoing[i].Descriptor);
             Close(ref _accepted[i].Descriptor);
@@ -182,17 +182,17 @@ internal sealed unsafe class Tripwires : IDisposable
     }
 
     /// <summary>Opens the listeners that are not open yet. A failure is retried later, and is reported again only when the errno changes.</summary>
-    public void Listen(Instant now, IDatagramReader reader)
+    public void Listen(Instant now, IDatagramHandler handler)
     {
-        _nextListen = Instant.Never;
+        _nextListenAt = Instant.Never;
         for (var link = 0; link < _listeners.Length; link++)
         {
             ref var listener = ref _listeners[link];
             if (listener.Descriptor >= 0) continue;
-            var errno = TryListen(_books[link], out listener.Descriptor);
-            if (errno != 0) _nextListen = now + _bindRetry;
+            var errno = TryListen(_addressBooks[link], out listener.Descriptor);
+            if (errno != 0) _nextListenAt = now + _bindRetry;
             if (errno != 0 && errno != listener.Errno)
-                reader.OnFact(new RingHostFact.NoTripwires(new LinkId((byte)link), _books[link][_self].ToString(), errno));
+                handler.OnHostEvent(new RingHostEvent.TripwireListenFailed(new LinkId((byte)link), _addressBooks[link][_self].ToString(), errno));
             listener.Errno = errno;
         }
 
@@ -201,17 +201,17 @@ internal sealed unsafe class Tripwires : IDisposable
 
     private void WatchListeners(Instant now)
     {
-        _acceptAgain = Instant.Never;
+        _nextAcceptAt = Instant.Never;
         foreach (var listener in _listeners)
         {
-            if (listener.Descriptor >= 0 && !_epoll.TryWatch(listener.Descriptor, Libc.EpollIn)) _acceptAgain = now + _retry;
+            if (listener.Descriptor >= 0 && !_epoll.TryWatch(listener.Descriptor, Libc.EpollIn)) _nextAcceptAt = now + _retry;
         }
     }
 
     private void Close(ref int descriptor)
     {
         if (descriptor < 0) return;
-        _epoll.Forget(descriptor);
+        _epoll.Unwatch(descriptor);
         _ = Libc.Close(descriptor);
         descriptor = -1;
     }
@@ -220,9 +220,9 @@ internal sealed unsafe class Tripwires : IDisposable
     {
         descriptor = Open(book[_self].Family);
         if (descriptor < 0) return Libc.Errno;
-        Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoReuseAddr, 1);
-        if (book[_self].IsV6) Libc.TrySet(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
-        if (Libc.Bind(descriptor, book.Native(_self), (uint)book[_self].Length) == 0 && Libc.Listen(descriptor, Backlog) == 0) return 0;
+        Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoReuseAddr, 1);
+        if (book[_self].IsV6) Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
+        if (Libc.Bind(descriptor, book.GetNativeAddress(_self), (uint)book[_self].Length) == 0 && Libc.Listen(descriptor, Backlog) == 0) return 0;
         var errno = Libc.Errno;
         Close(ref descriptor);
         return errno;
@@ -231,7 +231,7 @@ internal sealed unsafe class Tripwires : IDisposable
     private void Accept(int link, Instant now)
     {
         var name = stackalloc byte[Libc.AddressBytes];
-        for (var accepted = 0; accepted < AcceptsPerTurn; accepted++)
+        for (var accepted = 0; accepted < AcceptsPerIteration; accepted++)
         {
             var length = (uint)Libc.AddressBytes;
             var descriptor = Libc.Accept(_listeners[link].Descriptor, name, &length, Libc.SockNonblockCloexec);
@@ -240,99 +240,99 @@ internal sealed unsafe class Tripwires : IDisposable
                 if (Libc.Errno == Libc.Eagain) return;
 
                 // After an error such as running out of descriptors, the connection stays in the backlog and the listener stays ready. Polling it now would busy-loop.
-                _epoll.Forget(_listeners[link].Descriptor);
-                _acceptAgain = now + _retry;
+                _epoll.Unwatch(_listeners[link].Descriptor);
+                _nextAcceptAt = now + _retry;
                 return;
             }
 
             var isPeer = WireAddress.TryRead(new ReadOnlySpan<byte>(name, (int)length), out var source)
-                & _books[link].TryOwnerOfAddress(source, out var owner);
-            var slot = isPeer ? SlotFor(owner) : AddressBook.Nobody;
-            if (slot == AddressBook.Nobody || !_epoll.TryWatch(descriptor, Breaks))
+                & _addressBooks[link].TryFindPeerByHost(source, out var peerPosition);
+            var slot = isPeer ? FindSlot(peerPosition) : AddressBook.NoPeer;
+            if (slot == AddressBook.NoPeer || !_epoll.TryWatch(descriptor, DisconnectEvents))
             {
                 Close(ref descriptor);
                 continue;
             }
 
-            KeepAlive(descriptor);
+            EnableKeepAlive(descriptor);
             Close(ref _accepted[slot].Descriptor);
-            _accepted[slot] = new Accepted { Descriptor = descriptor, Owner = owner };
+            _accepted[slot] = new AcceptedConnection { Descriptor = descriptor, PeerPosition = peerPosition };
         }
     }
 
-    private void Keep(Accepted wire, NodeTable before, NodeTable nodes)
+    private void KeepAcceptedConnection(AcceptedConnection connection, NodeTable oldNodes, NodeTable nodes)
     {
-        var owner = AddressBook.Nobody;
-        var isGone = wire.Owner != AddressBook.Nobody && !nodes.TryPosition(before[wire.Owner], out owner);
-        var slot = isGone ? AddressBook.Nobody : SlotFor(owner);
-        wire.Owner = owner;
-        if (slot == AddressBook.Nobody) Close(ref wire.Descriptor);
-        else _accepted[slot] = wire;
+        var peerPosition = AddressBook.NoPeer;
+        var isRemoved = connection.PeerPosition != AddressBook.NoPeer && !nodes.TryGetPosition(oldNodes[connection.PeerPosition], out peerPosition);
+        var slot = isRemoved ? AddressBook.NoPeer : FindSlot(peerPosition);
+        connection.PeerPosition = peerPosition;
+        if (slot == AddressBook.NoPeer) Close(ref connection.Descriptor);
+        else _accepted[slot] = connection;
     }
 
     /// <summary>Returns the slot for an accepted connection. An identified peer uses its node table position. If several nodes share an IP address, the peer is unknown and any free slot is used; the connection is then kept only so that the peer can detect a crash of this node.</summary>
-    private int SlotFor(int owner)
+    private int FindSlot(int peerPosition)
     {
-        if (owner == _self) return AddressBook.Nobody;
-        if (owner != AddressBook.Nobody) return owner;
-        for (var i = 0; i < _nodes; i++)
+        if (peerPosition == _self) return AddressBook.NoPeer;
+        if (peerPosition != AddressBook.NoPeer) return peerPosition;
+        for (var i = 0; i < _nodeCount; i++)
         {
             if (_accepted[i].Descriptor < 0) return i;
         }
 
-        return AddressBook.Nobody;
+        return AddressBook.NoPeer;
     }
 
     /// <summary>Starts connecting to a peer, rotating through the links. An attempt that has not succeeded by the next retry is abandoned.</summary>
     private void Connect(Instant now, int position)
     {
-        ref var wire = ref _outgoing[position];
-        wire.Next = now + _retry;
-        wire.Stage = Stage.Idle;
-        var book = _books[(int)(wire.Attempts++ % _books.Count)];
-        wire.Descriptor = Open(book[position].Family);
-        if (wire.Descriptor < 0) return;
+        ref var connection = ref _outgoing[position];
+        connection.NextAttemptAt = now + _retry;
+        connection.Stage = Stage.Idle;
+        var book = _addressBooks[(int)(connection.Attempts++ % _addressBooks.Count)];
+        connection.Descriptor = Open(book[position].Family);
+        if (connection.Descriptor < 0) return;
 
         // Bind to this link's local address, with any port, so that the peer can identify this node.
-        var own = stackalloc byte[Libc.AddressBytes];
-        (book[_self] with { Port = 0 }).Write(new Span<byte>(own, Libc.AddressBytes));
-        var isBound = Libc.Bind(wire.Descriptor, own, (uint)book[_self].Length) == 0;
-        var hasBegun = isBound && (Libc.Connect(wire.Descriptor, book.Native(position), (uint)book[position].Length) == 0 || Libc.Errno == Libc.Einprogress);
-        if (!hasBegun || !_epoll.TryWatch(wire.Descriptor, Libc.EpollOut))
+        var localAddress = stackalloc byte[Libc.AddressBytes];
+        (book[_self] with { Port = 0 }).Write(new Span<byte>(localAddress, Libc.AddressBytes));
+        var isBound = Libc.Bind(connection.Descriptor, localAddress, (uint)book[_self].Length) == 0;
+        var hasBegun = isBound && (Libc.Connect(connection.Descriptor, book.GetNativeAddress(position), (uint)book[position].Length) == 0 || Libc.Errno == Libc.Einprogress);
+        if (!hasBegun || !_epoll.TryWatch(connection.Descriptor, Libc.EpollOut))
         {
-            Close(ref wire.Descriptor);
+            Close(ref connection.Descriptor);
             return;
         }
 
-        KeepAlive(wire.Descriptor);
-        wire.Stage = Stage.Connecting;
+        EnableKeepAlive(connection.Descriptor);
+        connection.Stage = Stage.Connecting;
     }
 
     /// <summary>Enables TCP keepalive, so that a connection to a powered-off host closes. A connection that stays open while the node is silent then indicates a frozen process.</summary>
-    private static void KeepAlive(int descriptor)
+    private static void EnableKeepAlive(int descriptor)
     {
-        Libc.TrySet(descriptor, Libc.SolSocket, Libc.SoKeepAlive, 1);
-        Libc.TrySet(descriptor, Libc.SolTcp, Libc.TcpKeepIdle, KeepAliveSeconds);
-        Libc.TrySet(descriptor, Libc.SolTcp, Libc.TcpKeepInterval, 1);
-        Libc.TrySet(descriptor, Libc.SolTcp, Libc.TcpKeepCount, KeepAliveCount);
+        Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoKeepAlive, 1);
+        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepIdle, KeepAliveSeconds);
+        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepInterval, 1);
+        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepCount, KeepAliveCount);
     }
 
     private void FinishConnecting(int position)
     {
-        ref var wire = ref _outgoing[position];
-        if (Libc.Get(wire.Descriptor, Libc.SolSocket, Libc.SoError) == 0 && _epoll.TryWatch(wire.Descriptor, Breaks))
+        ref var connection = ref _outgoing[position];
+        if (Libc.GetSocketOption(connection.Descriptor, Libc.SolSocket, Libc.SoError) == 0 && _epoll.TryWatch(connection.Descriptor, DisconnectEvents))
         {
-            wire.Stage = Stage.Established;
+            connection.Stage = Stage.Established;
             return;
         }
 
-        Close(ref wire.Descriptor);
-        wire.Stage = Stage.Idle;
+        Close(ref connection.Descriptor);
+        connection.Stage = Stage.Idle;
     }
 
-    private static Outgoing[] NoneOutgoing() => [.. Enumerable.Repeat(new Outgoing { Descriptor = -1 }, NodeTable.Max)];
+    private static OutgoingConnection[] CreateOutgoingSlots() => [.. Enumerable.Repeat(new OutgoingConnection { Descriptor = -1 }, NodeTable.Max)];
 
-    private static Accepted[] NoneAccepted() => [.. Enumerable.Repeat(new Accepted { Descriptor = -1 }, NodeTable.Max)];
+    private static AcceptedConnection[] CreateAcceptedSlots() => [.. Enumerable.Repeat(new AcceptedConnection { Descriptor = -1 }, NodeTable.Max)];
 
     private static int Open(int family) => Libc.Socket(family, Libc.SockStream | Libc.SockNonblockCloexec, 0);
 
@@ -344,18 +344,18 @@ internal sealed unsafe class Tripwires : IDisposable
     }
 
     [StructLayout(LayoutKind.Auto)]
-    private struct Outgoing
+    private struct OutgoingConnection
     {
         public int Descriptor;
         public Stage Stage;
         public long Attempts;
-        public Instant Next;
+        public Instant NextAttemptAt;
     }
 
     [StructLayout(LayoutKind.Auto)]
-    private struct Accepted
+    private struct AcceptedConnection
     {
         public int Descriptor;
-        public int Owner;
+        public int PeerPosition;
     }
 }

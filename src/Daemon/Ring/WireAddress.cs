@@ -23,7 +23,7 @@ internal readonly record struct WireAddress(UInt128 Address, ushort Port, bool I
     public bool IsSameHost(in WireAddress other) => Address == other.Address && IsV6 == other.IsV6;
 
     /// <summary>Returns true if both the IP address and the port are equal.</summary>
-    public bool IsSamePlace(in WireAddress other) => Port == other.Port && IsSameHost(other);
+    public bool IsSameEndpoint(in WireAddress other) => Port == other.Port && IsSameHost(other);
 
     /// <summary>Converts a configured endpoint.</summary>
     public static WireAddress From(IPEndPoint endPoint)

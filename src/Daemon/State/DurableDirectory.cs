@@ -9,16 +9,16 @@ internal sealed class DurableDirectory : IDisposable
     private const string LockName = "lock";
 
     private readonly int _directory;
-    private readonly string _temporary;
+    private readonly string _temporaryName;
     private readonly string _consequence;
     private int _lock = -1;
 
     private DurableDirectory(string path, string temporary, string consequence)
     {
-        (Path, _temporary, _consequence) = (path, temporary, consequence);
+        (Path, _temporaryName, _consequence) = (path, temporary, consequence);
         Create(path);
         _directory = Posix.Open(path, Posix.ReadOnly | Posix.Directory | Posix.CloseOnExec, 0);
-        if (_directory < 0) throw Failed("open the state directory", path);
+        if (_directory < 0) throw CreateError("open the state directory", path);
     }
 
     /// <summary>The directory's absolute path.</summary>
@@ -52,38 +52,38 @@ internal sealed class DurableDirectory : IDisposable
     public byte[]? Read(string name, int bytesMax)
     {
         var file = Posix.OpenAt(_directory, name, Posix.ReadOnly | Posix.NoFollow | Posix.CloseOnExec, 0);
-        if (file < 0) return Libc.Errno == Posix.Enoent ? null : throw Failed("open", $"{Path}/{name}");
+        if (file < 0) return Libc.Errno == Posix.Enoent ? null : throw CreateError("open", $"{Path}/{name}");
         var bytes = new byte[bytesMax];
         var length = Posix.Read(file, bytes);
         var errno = Libc.Errno;
         _ = Libc.Close(file);
-        return length < 0 ? throw Failed("read", $"{Path}/{name}", errno) : bytes[..length];
+        return length < 0 ? throw CreateError("read", $"{Path}/{name}", errno) : bytes[..length];
     }
 
     /// <summary>Replaces a file atomically, and returns once the new content is durable.</summary>
     /// <exception cref="StateException">The content could not be made durable (exit code 74).</exception>
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
-        var temporary = $"{Path}/{_temporary}";
-        if (Posix.UnlinkAt(_directory, _temporary, 0) != 0 && Libc.Errno != Posix.Enoent) throw Failed("remove", temporary);
-        var file = Posix.OpenAt(_directory, _temporary, Posix.WriteOnly | Posix.Create | Posix.Exclusive | Posix.NoFollow | Posix.CloseOnExec, Posix.OwnerFile);
-        if (file < 0) throw Failed("create", temporary);
+        var temporary = $"{Path}/{_temporaryName}";
+        if (Posix.UnlinkAt(_directory, _temporaryName, 0) != 0 && Libc.Errno != Posix.Enoent) throw CreateError("remove", temporary);
+        var file = Posix.OpenAt(_directory, _temporaryName, Posix.WriteOnly | Posix.Create | Posix.Exclusive | Posix.NoFollow | Posix.CloseOnExec, Posix.OwnerFile);
+        if (file < 0) throw CreateError("create", temporary);
         var errno = Posix.TryWrite(file, bytes) && Posix.Sync(file) == 0 ? 0 : Libc.Errno;
         if (Libc.Close(file) != 0 && errno == 0) errno = Libc.Errno;
         if (errno != 0)
         {
-            _ = Posix.UnlinkAt(_directory, _temporary, 0);
-            throw Failed("write", temporary, errno);
+            _ = Posix.UnlinkAt(_directory, _temporaryName, 0);
+            throw CreateError("write", temporary, errno);
         }
 
-        if (Posix.RenameAt(_directory, _temporary, _directory, name) != 0) throw Failed("rename to", $"{Path}/{name}");
-        if (Posix.Sync(_directory) != 0) throw Failed("sync", Path);
+        if (Posix.RenameAt(_directory, _temporaryName, _directory, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
+        if (Posix.Sync(_directory) != 0) throw CreateError("sync", Path);
     }
 
     /// <summary>Renames a corrupt file to NAME.unreadable, so that it is kept but no longer used.</summary>
-    public void SetAside(string name)
+    public void Quarantine(string name)
     {
-        if (Posix.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Posix.Enoent) throw Failed("rename", $"{Path}/{name}");
+        if (Posix.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Posix.Enoent) throw CreateError("rename", $"{Path}/{name}");
     }
 
     /// <summary>Releases the lock.</summary>
@@ -103,28 +103,28 @@ internal sealed class DurableDirectory : IDisposable
         if (Posix.MakeDirectory(path, Posix.OwnerDirectory) == 0 || Libc.Errno == Posix.Eexist) return;
         var errno = Libc.Errno;
         var parent = System.IO.Path.GetDirectoryName(path);
-        if (errno != Posix.Enoent || string.IsNullOrEmpty(parent)) throw Failed("create the state directory", path, errno);
+        if (errno != Posix.Enoent || string.IsNullOrEmpty(parent)) throw CreateError("create the state directory", path, errno);
         Create(parent);
-        if (Posix.MakeDirectory(path, Posix.OwnerDirectory) != 0 && Libc.Errno != Posix.Eexist) throw Failed("create the state directory", path);
+        if (Posix.MakeDirectory(path, Posix.OwnerDirectory) != 0 && Libc.Errno != Posix.Eexist) throw CreateError("create the state directory", path);
     }
 
     private bool TryLock(out string owner)
     {
         owner = "";
         _lock = Posix.OpenAt(_directory, LockName, Posix.ReadWrite | Posix.Create | Posix.NoFollow | Posix.CloseOnExec, Posix.OwnerFile);
-        if (_lock < 0) throw Failed("open the lock file", $"{Path}/{LockName}");
+        if (_lock < 0) throw CreateError("open the lock file", $"{Path}/{LockName}");
         if (Posix.Lock(_lock, Posix.LockExclusive | Posix.LockNonblocking) != 0)
         {
-            if (Libc.Errno != Posix.Ewouldblock) throw Failed("lock", $"{Path}/{LockName}");
+            if (Libc.Errno != Posix.Ewouldblock) throw CreateError("lock", $"{Path}/{LockName}");
             owner = Posix.ReadText(_lock);
             return false;
         }
 
         var text = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Environment.ProcessId}\n"));
-        return Posix.Truncate(_lock, 0) == 0 && Posix.TryWrite(_lock, text) ? true : throw Failed("write the lock file", $"{Path}/{LockName}");
+        return Posix.Truncate(_lock, 0) == 0 && Posix.TryWrite(_lock, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
     }
 
-    private StateException Failed(string what, string path) => Failed(what, path, Libc.Errno);
+    private StateException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);
 
-    private StateException Failed(string what, string path, int errno) => new(ExitCode.InputOutput, $"cannot {what} {path}: {Libc.Describe(errno)}. {_consequence}");
+    private StateException CreateError(string action, string path, int errno) => new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_consequence}");
 }

@@ -6,28 +6,28 @@ using System.Text;
 namespace Membership.Daemon.State;
 
 /// <summary>The format of a state file: an 8-byte magic string, a 64-bit little-endian generation, the content, and the SHA-256 of all preceding bytes.</summary>
-/// <param name="letters">The eight ASCII characters that identify the file type.</param>
+/// <param name="magic">The eight ASCII characters that identify the file type.</param>
 /// <param name="write">Serializes the content.</param>
 /// <param name="read">Parses the content; returns null if it is malformed.</param>
-internal sealed class FileFormat<T>(string letters, Func<T, byte[]> write, Func<ReadOnlySpan<byte>, T?> read)
+internal sealed class FileFormat<T>(string magic, Func<T, byte[]> write, Func<ReadOnlySpan<byte>, T?> read)
     where T : class
 {
     /// <summary>The maximum file size in bytes.</summary>
     public int BytesMax { get; init; } = 128 * 1024;
 
-    private const int HeadBytes = 16;
+    private const int HeaderBytes = 16;
 
-    private readonly byte[] _letters = Encoding.ASCII.GetBytes(letters);
+    private readonly byte[] _magic = Encoding.ASCII.GetBytes(magic);
 
     /// <summary>Encodes a complete file, including its header and checksum.</summary>
     public byte[] Encode(ulong generation, T content)
     {
         var body = write(content);
-        var bytes = new byte[HeadBytes + body.Length + SHA256.HashSizeInBytes];
-        _letters.CopyTo(bytes, 0);
+        var bytes = new byte[HeaderBytes + body.Length + SHA256.HashSizeInBytes];
+        _magic.CopyTo(bytes, 0);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(8), generation);
-        body.CopyTo(bytes, HeadBytes);
-        SHA256.HashData(bytes.AsSpan(0, HeadBytes + body.Length), bytes.AsSpan(HeadBytes + body.Length));
+        body.CopyTo(bytes, HeaderBytes);
+        SHA256.HashData(bytes.AsSpan(0, HeaderBytes + body.Length), bytes.AsSpan(HeaderBytes + body.Length));
         return bytes;
     }
 
@@ -35,12 +35,12 @@ internal sealed class FileFormat<T>(string letters, Func<T, byte[]> write, Func<
     public bool TryDecode(ReadOnlySpan<byte> bytes, out ulong generation, [NotNullWhen(true)] out T? content)
     {
         (generation, content) = (0, null);
-        if (bytes.Length < HeadBytes + SHA256.HashSizeInBytes || bytes.Length > BytesMax || !bytes.StartsWith(_letters)) return false;
-        Span<byte> sum = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(bytes[..^SHA256.HashSizeInBytes], sum);
-        if (!sum.SequenceEqual(bytes[^SHA256.HashSizeInBytes..])) return false;
+        if (bytes.Length < HeaderBytes + SHA256.HashSizeInBytes || bytes.Length > BytesMax || !bytes.StartsWith(_magic)) return false;
+        Span<byte> checksum = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(bytes[..^SHA256.HashSizeInBytes], checksum);
+        if (!checksum.SequenceEqual(bytes[^SHA256.HashSizeInBytes..])) return false;
         generation = BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]);
-        content = read(bytes[HeadBytes..^SHA256.HashSizeInBytes]);
+        content = read(bytes[HeaderBytes..^SHA256.HashSizeInBytes]);
         return content is not null;
     }
 }

@@ -9,20 +9,20 @@ internal sealed class PersistenceThread : IDisposable
     private const int Capacity = 8;
 
     private readonly BlockingCollection<(Action Write, IReservationSink Sink)> _requests = new(Capacity);
-    private readonly Action _failed;
+    private readonly Action _onFailure;
     private readonly Thread _thread;
 
-    /// <param name="failed">Called for each failed write, before its sink is notified.</param>
-    public PersistenceThread(Action failed)
+    /// <param name="onFailure">Called for each failed write, before its sink is notified.</param>
+    public PersistenceThread(Action onFailure)
     {
-        _failed = failed;
+        _onFailure = onFailure;
         _thread = new Thread(Run) { Name = "persistence", IsBackground = true };
         _thread.Start();
     }
 
     /// <summary>Queues a write without blocking. A failure is reported to the sink.</summary>
     /// <exception cref="InvalidOperationException">The queue is full or closed.</exception>
-    public void Request(Action write, IReservationSink sink)
+    public void Enqueue(Action write, IReservationSink sink)
     {
         if (!_requests.TryAdd((write, sink))) throw new InvalidOperationException($"more than {Capacity} writes are queued");
     }
@@ -45,7 +45,7 @@ internal sealed class PersistenceThread : IDisposable
             }
             catch (StateException failure)
             {
-                _failed();
+                _onFailure();
                 sink.ReservationFailed(failure.Message);
             }
         }

@@ -32,9 +32,9 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     public static readonly FileFormat<TableRecord> TablesFile = new("MBRTABL1", record => record.Encode(), TableRecord.Decode) { BytesMax = 16 * 1024 * 1024 };
 
     private readonly DurableDirectory _directory;
-    private readonly TwinFiles<Reservation> _reservations;
-    private readonly TwinFiles<QuorumRecord> _records;
-    private readonly TwinFiles<TableRecord> _tables;
+    private readonly MirroredFile<Reservation> _reservations;
+    private readonly MirroredFile<QuorumRecord> _records;
+    private readonly MirroredFile<TableRecord> _tables;
     private readonly PersistenceThread _thread;
     private readonly RecordWriter<QuorumRecord> _recordWriter;
     private readonly RecordWriter<TableRecord> _tableWriter;
@@ -45,9 +45,9 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private StateDirectory(DurableDirectory directory, bool acceptNewIdentity, TimeProvider time)
     {
         _directory = directory;
-        _reservations = new TwinFiles<Reservation>(directory, "ring", ReservationFile);
-        _records = new TwinFiles<QuorumRecord>(directory, "quorum", QuorumFile);
-        _tables = new TwinFiles<TableRecord>(directory, "tables", TablesFile);
+        _reservations = new MirroredFile<Reservation>(directory, "ring", ReservationFile);
+        _records = new MirroredFile<QuorumRecord>(directory, "quorum", QuorumFile);
+        _tables = new MirroredFile<TableRecord>(directory, "tables", TablesFile);
         if ((File.GetUnixFileMode(directory.Path) & UnixFileMode.OtherWrite) != 0)
         {
             throw new StateException(ExitCode.BadState, $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
@@ -62,13 +62,13 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         (_recordWriter, _tableWriter) = (new RecordWriter<QuorumRecord>(_thread, _records), new RecordWriter<TableRecord>(_thread, _tables));
     }
 
-    /// <summary>The highest ring sequence number that an earlier run may have used, for <c>NodeStart.RingSequence</c>.</summary>
+    /// <summary>The highest ring sequence number that an earlier run may have used, for <c>NodeStartOptions.RingSequence</c>.</summary>
     public ulong RingSequence { get; }
 
-    /// <summary>The quorum record of the previous run, for <c>NodeStart.QuorumRecord</c>; null on the first start.</summary>
+    /// <summary>The quorum record of the previous run, for <c>NodeStartOptions.QuorumRecord</c>; null on the first start.</summary>
     public QuorumRecord? QuorumRecord { get; }
 
-    /// <summary>The replicated tables of the previous run, for <c>NodeStart.Tables</c>; null on the first start.</summary>
+    /// <summary>The replicated tables of the previous run, for <c>NodeStartOptions.Tables</c>; null on the first start.</summary>
     public TableRecord? Tables { get; }
 
     /// <summary>A warning for the operator about loading the state, such as an unreadable copy; null if there is none.</summary>
@@ -96,14 +96,14 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         }
     }
 
-    public void Request(ulong upTo, IReservationSink sink) => _thread.Request(() => ReserveFor(upTo, sink), sink);
+    public void Request(ulong upTo, IReservationSink sink) => _thread.Enqueue(() => ReserveAndNotify(upTo, sink), sink);
 
     public void Persist(QuorumRecord record, IReservationSink sink) => _recordWriter.Write(record, sink.QuorumPersisted, sink);
 
     public void Persist(TableRecord record, IReservationSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
     /// <summary>Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.</summary>
-    public void GiveBack(ulong used) => _used = used;
+    public void ReleaseUnusedSequences(ulong used) => _used = used;
 
     /// <summary>Completes pending writes, stops the persistence thread and releases the lock.</summary>
     public void Dispose()
@@ -128,13 +128,13 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
             _reservations, acceptNewIdentity, "the ring sequence numbers that this node has used are unknown", "it could reuse one",
             "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). The old files are kept as *.unreadable.");
         if (newest is null) return FirstSequence(time);
-        if (_reservations.Lost is { } lost)
+        if (_reservations.LostCopy is { } lost)
         {
             AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other copy is used, and {SafetySequences} ring sequence numbers are "
                 + "skipped for safety. Both files have been rewritten. If this happens again, check the disk.");
         }
 
-        return _reservations.AreWhole ? newest.UpTo : newest.UpTo + SafetySequences;
+        return _reservations.AreBothValid ? newest.UpTo : newest.UpTo + SafetySequences;
     }
 
     private QuorumRecord? LoadRecord(bool acceptNewIdentity)
@@ -142,10 +142,10 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         var newest = Load(
             _records, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
             "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
-        WarnOfLost(_records);
-        if (newest?.Terms.RulesNumber > QuorumOptions.NewestRules)
+        WarnIfCopyLost(_records);
+        if (newest?.Voting.ProtocolVersion > QuorumOptions.NewestRules)
         {
-            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Terms.RulesNumber}, but this release supports only versions up to {QuorumOptions.NewestRules}. "
+            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {QuorumOptions.NewestRules}. "
                 + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
@@ -157,19 +157,19 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         var newest = Load(
             _tables, acceptNewIdentity, "earlier operator commands for resources are unknown", "it could start a resource that an operator stopped",
             "both resource state files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
-        WarnOfLost(_tables);
+        WarnIfCopyLost(_tables);
         return newest;
     }
 
-    private void WarnOfLost<T>(TwinFiles<T> files)
+    private void WarnIfCopyLost<T>(MirroredFile<T> files)
         where T : class
     {
-        if (files.Lost is null) return;
+        if (files.LostCopy is null) return;
         AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. If this happens again, check the disk.");
     }
 
     /// <summary>Loads the newer of the two copies. Returns null on the first start, or if neither is readable and the operator passed --accept-new-identity.</summary>
-    private T? Load<T>(TwinFiles<T> files, bool acceptNewIdentity, string unknown, string danger, string accepted)
+    private T? Load<T>(MirroredFile<T> files, bool acceptNewIdentity, string unknown, string danger, string acceptedWarning)
         where T : class
     {
         if (files.Read() is { } newest) return newest;
@@ -181,8 +181,8 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
                 + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
 
-        files.SetAside();
-        AddWarning($"{_directory.Path}: {accepted}");
+        files.Quarantine();
+        AddWarning($"{_directory.Path}: {acceptedWarning}");
         return null;
     }
 
@@ -200,7 +200,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         }
     }
 
-    private void ReserveFor(ulong upTo, IReservationSink sink)
+    private void ReserveAndNotify(ulong upTo, IReservationSink sink)
     {
         Reserve(upTo);
         sink.Reserved(upTo);

@@ -11,26 +11,26 @@ namespace Membership.Daemon.Streams;
 internal static class ApiErrors
 {
     /// <summary>The error message that senders receive when their node leaves the cluster.</summary>
-    public const string LeavingSentence = "this node is leaving the cluster. Messages without a receipt were not sent: send them through another node.";
+    public const string LeavingMessage = "this node is leaving the cluster. Messages without a receipt were not sent: send them through another node.";
 
     /// <summary>Creates the DAEMON_STOPPED error, which means that the ring thread has stopped.</summary>
-    public static RpcException Stopped(string why) => RichError.Of(StatusCode.Unavailable, "DAEMON_STOPPED", why).ToException();
+    public static RpcException Stopped(string message) => RichError.Of(StatusCode.Unavailable, "DAEMON_STOPPED", message).ToException();
 
     /// <summary>Awaits a result from the ring thread, and converts a stopped ring thread into a gRPC error for the client.</summary>
     /// <exception cref="RpcException">The ring thread has stopped.</exception>
-    public static async Task<T> OrStopped<T>(this Task<T> answer)
+    public static async Task<T> WithStoppedAsRpcError<T>(this Task<T> task)
     {
-        await ((Task)answer).OrStopped();
-        return await answer;
+        await ((Task)task).WithStoppedAsRpcError();
+        return await task;
     }
 
     /// <summary>Awaits an operation on the ring thread, and converts a stopped ring thread into a gRPC error for the client.</summary>
     /// <exception cref="RpcException">The ring thread has stopped.</exception>
-    public static async Task OrStopped(this Task answer)
+    public static async Task WithStoppedAsRpcError(this Task task)
     {
         try
         {
-            await answer;
+            await task;
         }
         catch (RingStoppedException stopped)
         {
@@ -39,7 +39,7 @@ internal static class ApiErrors
     }
 
     /// <summary>Creates the NODE_LEAVING error, which means that this node is leaving the cluster.</summary>
-    public static RpcException Leaving(string why) => RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", why).ToException();
+    public static RpcException Leaving(string message) => RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", message).ToException();
 
     /// <summary>Creates an INVALID_ARGUMENT error for a request that is invalid regardless of the cluster's state.</summary>
     public static RpcException Invalid(string reason, string message) => RichError.Of(StatusCode.InvalidArgument, reason, message).ToException();
@@ -55,6 +55,6 @@ internal static class ApiErrors
     }
 
     /// <summary>Creates an OUT_OF_RANGE error for a log position or revision that does not exist yet or is no longer available.</summary>
-    public static RpcException OutOfRange(string reason, string message, params (string Name, string Value)[] facts) =>
-        RichError.Of(StatusCode.OutOfRange, reason, message, facts).ToException();
+    public static RpcException OutOfRange(string reason, string message, params (string Name, string Value)[] metadata) =>
+        RichError.Of(StatusCode.OutOfRange, reason, message, metadata).ToException();
 }

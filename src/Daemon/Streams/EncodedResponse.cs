@@ -39,6 +39,6 @@ internal abstract class ForwardingBinder(ServiceBinderBase inner) : ServiceBinde
         Inner.AddMethod(method, handler);
 
     /// <summary>Returns a copy of a method definition whose responses are pre-serialized bytes.</summary>
-    protected static Method<TRequest, EncodedResponse> Encoded<TRequest, TResponse>(Method<TRequest, TResponse> method) =>
+    protected static Method<TRequest, EncodedResponse> WithEncodedResponses<TRequest, TResponse>(Method<TRequest, TResponse> method) =>
         new(method.Type, method.ServiceName, method.Name, method.RequestMarshaller, EncodedResponse.Marshaller);
 }

@@ -9,14 +9,14 @@ internal sealed class PendingChanges
     private ulong _lastTag;
 
     /// <summary>Registers a change under a new tag. The returned task yields null if the change took effect, and the error message otherwise.</summary>
-    public (ulong Tag, Task<string?> Done) Expect()
+    public (ulong Tag, Task<string?> Done) Register()
     {
         var tag = Interlocked.Increment(ref _lastTag);
-        return (tag, Expect(tag));
+        return (tag, Register(tag));
     }
 
     /// <summary>Registers a change whose tag the caller has assigned.</summary>
-    public Task<string?> Expect(ulong tag)
+    public Task<string?> Register(ulong tag)
     {
         var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiting[tag] = done;
@@ -24,10 +24,10 @@ internal sealed class PendingChanges
     }
 
     /// <summary>Unregisters a change whose result is no longer needed.</summary>
-    public void Forget(ulong tag) => _waiting.TryRemove(tag, out _);
+    public void Unregister(ulong tag) => _waiting.TryRemove(tag, out _);
 
     /// <summary>Completes a change with its error message, or with null for success. Called on the ring thread.</summary>
-    public void Done(ulong tag, string? error)
+    public void Complete(ulong tag, string? error)
     {
         if (_waiting.TryRemove(tag, out var waiting)) waiting.TrySetResult(error);
     }

@@ -10,11 +10,11 @@ internal sealed class ReceiptEncoder() : ResponseEncoder(InitialBytes)
     /// <summary>Adds as many available receipts as fit into the response, in submission order.</summary>
     public void Add(ReceiptWindow window)
     {
-        while (!IsFull && window.TryTake(out var outcome))
+        while (!IsFull && window.TryDequeue(out var outcome))
         {
-            Receipt(Proto.MulticastResponse.ReceiptsFieldNumber, outcome);
+            WriteReceipt(Proto.MulticastResponse.ReceiptsFieldNumber, outcome);
             CountEvent();
         }
-        window.Release();
+        window.ReleaseDequeued();
     }
 }

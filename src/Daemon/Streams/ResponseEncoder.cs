@@ -14,21 +14,21 @@ namespace Membership.Daemon.Streams;
 internal abstract class ResponseEncoder
 {
     /// <summary>The size in bytes at which a response is considered full. One large message may exceed it.</summary>
-    public const int ResponseBytes = 64 * 1024;
+    public const int FullResponseBytes = 64 * 1024;
 
     /// <summary>The number of events at which a response is considered full.</summary>
-    public const int ResponseEvents = 512;
+    public const int FullResponseEvents = 512;
 
     /// <summary>An upper bound on the encoded size of an event, excluding its payload and names.</summary>
     protected const int HeaderBytesMax = 256;
 
     /// <summary>The length of an incarnation id in hexadecimal text form.</summary>
-    protected const int BootBytes = 16;
+    protected const int IncarnationIdTextBytes = 16;
 
     /// <summary>The bytes reserved in front of each response for the length prefix that the local fast-path socket needs.</summary>
-    private const int FrameBytes = 4;
+    private const int LengthPrefixBytes = 4;
 
-    private const int Spare = 4096;
+    private const int SpareBytes = 4096;
 
     private byte[] _bytes;
     private int _events;
@@ -36,23 +36,23 @@ internal abstract class ResponseEncoder
     private byte[] _ringText = [];
 
     /// <param name="bytes">The initial buffer size.</param>
-    protected ResponseEncoder(int bytes = ResponseBytes + Spare) => (_bytes, Length) = (new byte[bytes], FrameBytes);
+    protected ResponseEncoder(int bytes = FullResponseBytes + SpareBytes) => (_bytes, Length) = (new byte[bytes], LengthPrefixBytes);
 
     /// <summary>True if the response must be sent before another event is added.</summary>
-    public bool IsFull => Length >= ResponseBytes || _events >= ResponseEvents;
+    public bool IsFull => Length >= FullResponseBytes || _events >= FullResponseEvents;
 
     /// <summary>True if the response contains no events.</summary>
     public bool IsEmpty => _events == 0;
 
     /// <summary>The bytes encoded so far. Valid until <see cref="Clear"/> is called.</summary>
-    public ReadOnlyMemory<byte> Response => _bytes.AsMemory(FrameBytes, Length - FrameBytes);
+    public ReadOnlyMemory<byte> Response => _bytes.AsMemory(LengthPrefixBytes, Length - LengthPrefixBytes);
 
-    /// <summary>The encoded response with a length prefix, as <see cref="Lanes.SessionLane{T}"/> sends it.</summary>
-    public ReadOnlyMemory<byte> Framed
+    /// <summary>The encoded response with a length prefix, as <see cref="Lanes.FastPathConnection{T}"/> sends it.</summary>
+    public ReadOnlyMemory<byte> LengthPrefixedResponse
     {
         get
         {
-            BinaryPrimitives.WriteInt32LittleEndian(_bytes, Length - FrameBytes);
+            BinaryPrimitives.WriteInt32LittleEndian(_bytes, Length - LengthPrefixBytes);
             return _bytes.AsMemory(0, Length);
         }
     }
@@ -63,32 +63,32 @@ internal abstract class ResponseEncoder
     /// <summary>Resets the encoder for the next response.</summary>
     public virtual void Clear()
     {
-        (Length, _events) = (FrameBytes, 0);
-        if (_bytes.Length > 4 * ResponseBytes) _bytes = new byte[ResponseBytes + Spare];   // Do not keep an oversized buffer because of one large message.
+        (Length, _events) = (LengthPrefixBytes, 0);
+        if (_bytes.Length > 4 * FullResponseBytes) _bytes = new byte[FullResponseBytes + SpareBytes];   // Do not keep an oversized buffer because of one large message.
     }
 
     /// <summary>Increments the number of events in the response.</summary>
     protected void CountEvent() => _events++;
 
     /// <summary>Removes a partly written event by truncating the response to the given length and decrementing the event count.</summary>
-    protected void TakeBackEvent(int length)
+    protected void RollBackEvent(int length)
     {
         Length = length;
         _events--;
     }
 
     /// <summary>Removes the most recently written fields by truncating the response to the given length.</summary>
-    protected void TakeBackFields(int length) => Length = length;
+    protected void RollBackFields(int length) => Length = length;
 
     /// <summary>Grows the buffer, if necessary, so that the given number of additional bytes fits.</summary>
-    protected void Ensure(int more)
+    protected void EnsureCapacity(int additionalBytes)
     {
-        if (_bytes.Length - Length >= more) return;
-        Array.Resize(ref _bytes, Math.Max(Length + more, Math.Min(2 * _bytes.Length, ResponseBytes + Spare)));
+        if (_bytes.Length - Length >= additionalBytes) return;
+        Array.Resize(ref _bytes, Math.Max(Length + additionalBytes, Math.Min(2 * _bytes.Length, FullResponseBytes + SpareBytes)));
     }
 
     /// <summary>Appends the given number of bytes and returns them for the caller to fill.</summary>
-    protected Span<byte> Take(int count)
+    protected Span<byte> AppendSpan(int count)
     {
         var span = _bytes.AsSpan(Length, count);
         Length += count;
@@ -96,68 +96,68 @@ internal abstract class ResponseEncoder
     }
 
     /// <summary>Writes a protobuf message as an embedded field.</summary>
-    protected void Message(int field, IMessage message, int size)
+    protected void WriteMessage(int field, IMessage message, int size)
     {
-        Prefix(field, size);
-        message.WriteTo(Take(size));
+        WriteLengthPrefix(field, size);
+        message.WriteTo(AppendSpan(size));
     }
 
     /// <summary>Writes a receipt as an embedded field. The receipt also covers the given number of directly following messages.</summary>
-    protected void Receipt(int field, in Outcome outcome, int following = 0)
+    protected void WriteReceipt(int field, in SendOutcome outcome, int following = 0)
     {
         var isDelivered = outcome.Failure is null;
         if (isDelivered && outcome.Ring != _ring) (_ring, _ringText) = (outcome.Ring, Encoding.ASCII.GetBytes(outcome.Ring.ToString()));
         var failure = isDelivered ? [] : Encoding.UTF8.GetBytes(outcome.Failure!);   // An undelivered message always has a failure text.
-        Ensure(failure.Length + HeaderBytesMax);
-        var receipt = Open(field, failure.Length);
-        Number(Proto.Receipt.CounterFieldNumber, outcome.Counter);
-        if (isDelivered) Bytes(Proto.Receipt.RingIdFieldNumber, _ringText);
-        Number(Proto.Receipt.SeqFieldNumber, outcome.Seq);
-        Number(Proto.Receipt.IndexFieldNumber, (uint)outcome.Index);
-        if (!isDelivered) Bytes(Proto.Receipt.FailureFieldNumber, failure);
-        Number(Proto.Receipt.TNsFieldNumber, (ulong)outcome.Time);
-        if (outcome.IsInDoubt) Number(Proto.Receipt.InDoubtFieldNumber, 1);
-        Number(Proto.Receipt.FollowingFieldNumber, (uint)following);
-        Close(receipt);
+        EnsureCapacity(failure.Length + HeaderBytesMax);
+        var receipt = BeginMessage(field, failure.Length);
+        WriteVarint(Proto.Receipt.CounterFieldNumber, outcome.Counter);
+        if (isDelivered) WriteBytes(Proto.Receipt.RingIdFieldNumber, _ringText);
+        WriteVarint(Proto.Receipt.SeqFieldNumber, outcome.Seq);
+        WriteVarint(Proto.Receipt.IndexFieldNumber, (uint)outcome.Index);
+        if (!isDelivered) WriteBytes(Proto.Receipt.FailureFieldNumber, failure);
+        WriteVarint(Proto.Receipt.TNsFieldNumber, (ulong)outcome.Time);
+        if (outcome.IsInDoubt) WriteVarint(Proto.Receipt.InDoubtFieldNumber, 1);
+        WriteVarint(Proto.Receipt.FollowingFieldNumber, (uint)following);
+        EndMessage(receipt);
     }
 
     /// <summary>Writes a varint field. Omits a zero value, as proto3 does.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    protected void Number(int field, ulong value)
+    protected void WriteVarint(int field, ulong value)
     {
-        if (value != 0) Field(field << 3, value);
+        if (value != 0) WriteTagAndValue(field << 3, value);
     }
 
     /// <summary>Writes a bytes or string field.</summary>
-    protected void Bytes(int field, ReadOnlySpan<byte> bytes)
+    protected void WriteBytes(int field, ReadOnlySpan<byte> bytes)
     {
-        Prefix(field, bytes.Length);
-        bytes.CopyTo(Take(bytes.Length));
+        WriteLengthPrefix(field, bytes.Length);
+        bytes.CopyTo(AppendSpan(bytes.Length));
     }
 
     /// <summary>Writes an incarnation id as a string field of 16 hexadecimal digits.</summary>
-    protected void Boot(int field, ulong boot)
+    protected void WriteIncarnationId(int field, ulong incarnationId)
     {
-        Prefix(field, BootBytes);
-        boot.TryFormat(Take(BootBytes), out _, "x16", CultureInfo.InvariantCulture);
+        WriteLengthPrefix(field, IncarnationIdTextBytes);
+        incarnationId.TryFormat(AppendSpan(IncarnationIdTextBytes), out _, "x16", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Starts an embedded message with the given minimum length. Finish it with <see cref="Close"/>.</summary>
-    protected Opened Open(int field, int atLeast)
+    /// <summary>Starts an embedded message with the given minimum length. Finish it with <see cref="EndMessage"/>.</summary>
+    protected OpenMessage BeginMessage(int field, int minLength)
     {
         var lengthAt = Length + 1;
-        Prefix(field, atLeast);
-        return new Opened(lengthAt, Length);
+        WriteLengthPrefix(field, minLength);
+        return new OpenMessage(lengthAt, Length);
     }
 
     /// <summary>Finishes an embedded message, fills in its length prefix and returns the length. If the prefix needs more bytes than were reserved, which is rare, the body is moved. The encoding must match protobuf's exactly, because clients use those sizes for flow control.</summary>
-    protected int Close(Opened message)
+    protected int EndMessage(OpenMessage message)
     {
-        var (at, length) = (message.LengthAt, Length - message.BodyAt);
+        var (at, length) = (message.LengthOffset, Length - message.BodyOffset);
         var body = at + Varint.Length((ulong)length);
-        if (body != message.BodyAt)
+        if (body != message.BodyOffset)
         {
-            _bytes.AsSpan(message.BodyAt, length).CopyTo(_bytes.AsSpan(body));
+            _bytes.AsSpan(message.BodyOffset, length).CopyTo(_bytes.AsSpan(body));
             Length = body + length;
         }
         var rest = length;
@@ -166,17 +166,17 @@ internal abstract class ResponseEncoder
         return length;
     }
 
-    private void Prefix(int field, int length) => Field((field << 3) | 2, (ulong)length);
+    private void WriteLengthPrefix(int field, int length) => WriteTagAndValue((field << 3) | 2, (ulong)length);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Field(int tag, ulong value)
+    private void WriteTagAndValue(int tag, ulong value)
     {
-        var room = _bytes.AsSpan(Length);
-        room[0] = (byte)tag;
-        room[1] = (byte)value;
-        Length += value < 0x80 ? 2 : 1 + Varint.Write(room[1..], value);
+        var destination = _bytes.AsSpan(Length);
+        destination[0] = (byte)tag;
+        destination[1] = (byte)value;
+        Length += value < 0x80 ? 2 : 1 + Varint.Write(destination[1..], value);
     }
 
     /// <summary>The offsets of an embedded message that has been started but whose length is not known yet.</summary>
-    protected readonly record struct Opened(int LengthAt, int BodyAt);
+    protected readonly record struct OpenMessage(int LengthOffset, int BodyOffset);
 }

@@ -10,14 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Telemetry;
 
 /// <summary>Owns the daemon's telemetry other than logging: metrics, trace spans, the HTTP endpoint and the OTLP export.</summary>
-internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
+internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
 {
     private readonly TelemetryConfiguration _settings;
     private readonly MeterBridge _meter;
     private readonly ViewSpans? _spans;
     private readonly OtlpExport? _export;
     private readonly PageServer? _page;
-    private bool _arrives = true;
+    private bool _isCollectorReachable = true;
 
     private DaemonTelemetry(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, PageServer? page, ILogger logger)
     {
@@ -27,7 +27,7 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
         _meter = new MeterBridge(MetricTable.All, source);
         if (_settings.Otlp is not null)
         {
-            _export = new OtlpExport(_settings, identity, arrived => TellOfCollector(logger, arrived));
+            _export = new OtlpExport(_settings, identity, succeeded => LogCollectorReachability(logger, succeeded));
             if (_settings.Traces) _spans = new ViewSpans(clock, TimeProvider.System);
         }
     }
@@ -39,10 +39,10 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
     public Uri? Page => _page?.Address;
 
     /// <summary>Sets the handler for additional paths on the HTTP endpoint, if the endpoint is enabled.</summary>
-    /// <param name="answer">Handles a request, or returns false if it does not serve that path.</param>
-    public void Show(Func<HttpContext, Task<bool>> answer)
+    /// <param name="handler">Handles a request, or returns false if it does not serve that path.</param>
+    public void SetFallbackHandler(Func<HttpContext, Task<bool>> handler)
     {
-        if (_page is not null) _page.Others = answer;
+        if (_page is not null) _page.FallbackHandler = handler;
     }
 
     /// <summary>Starts the telemetry components that are configured.</summary>
@@ -60,16 +60,16 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
             var server = await PageServer.StartAsync(page, source, identity.Configuration, loggers);
             return new DaemonTelemetry(identity, source, clock, server, logger);
         }
-        catch (Exception unusable) when (unusable is IOException or System.Net.Sockets.SocketException)
+        catch (Exception error) when (error is IOException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {unusable.Message} Choose another address with --page HOST:PORT.");
+            throw new StartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
         }
     }
 
     /// <summary>Queues a ring event for the view change spans. Called on the ring thread and never blocks.</summary>
-    public void Add(RingEvent happened) => _spans?.Add(happened);
+    public void Add(RingEvent ringEvent) => _spans?.Add(ringEvent);
 
-    public void Serve(IEndpointRouteBuilder services) => services.MapGrpcService(new HealthApi(Source, TimeProvider.System));
+    public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new HealthApi(Source, TimeProvider.System));
 
     /// <summary>Starts the background tasks that feed the OTLP collector. Does nothing if no collector is configured.</summary>
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [_export is null ? Task.CompletedTask : RefreshAsync(cancellationToken), _spans?.RunAsync(cancellationToken) ?? Task.CompletedTask];
@@ -82,25 +82,25 @@ internal sealed class DaemonTelemetry : IAbility, IAsyncDisposable
     }
 
     // Logs only when the collector becomes unreachable or recovers. Called from the single export thread.
-    private void TellOfCollector(ILogger logger, bool arrived)
+    private void LogCollectorReachability(ILogger logger, bool succeeded)
     {
-        if (arrived == _arrives) return;
-        _arrives = arrived;
-        if (arrived) Log.CollectorReached(logger, _settings.Otlp!);
-        else Log.CollectorLost(logger, _settings.Otlp!, _settings.Protocol.ToString());
+        if (succeeded == _isCollectorReachable) return;
+        _isCollectorReachable = succeeded;
+        if (succeeded) Log.CollectorReached(logger, _settings.Otlp!);
+        else Log.CollectorUnreachable(logger, _settings.Otlp!, _settings.Protocol.ToString());
     }
 
     // The instruments read the most recent snapshot, so it is refreshed twice per export interval.
     private async Task RefreshAsync(CancellationToken cancellationToken)
     {
-        using var pace = new PeriodicTimer(_settings.Interval / 2, TimeProvider.System);
+        using var timer = new PeriodicTimer(_settings.Interval / 2, TimeProvider.System);
         try
         {
             do
             {
-                if (await Source.TakeAsync(cancellationToken) is { } snapshot) _meter.Feed(snapshot);
+                if (await Source.TakeSnapshotAsync(cancellationToken) is { } snapshot) _meter.RecordNewMeasurements(snapshot);
             }
-            while (await pace.WaitForNextTickAsync(cancellationToken));
+            while (await timer.WaitForNextTickAsync(cancellationToken));
         }
         catch (OperationCanceledException)
         {

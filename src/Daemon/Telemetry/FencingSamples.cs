@@ -6,23 +6,23 @@ namespace Membership.Daemon.Telemetry;
 internal static class FencingSamples
 {
     /// <summary>Returns, for each node, whether its fence devices respond to the local node. Devices that have not been probed yet produce no sample.</summary>
-    public static IEnumerable<Sample> OfDevices(TelemetrySnapshot s) =>
+    public static IEnumerable<Sample> DeviceReachability(TelemetrySnapshot s) =>
         from machine in Machines(s)
-        from means in machine.Means
-        where means.Key == s.Identity.Self.Id && means.Value.Reason.Length > 0
-        select Sample.Of(means.Value.Answers ? 1 : 0, Of(s, machine));
+        from capability in machine.Means
+        where capability.Key == s.Identity.Self.Id && capability.Value.Reason.Length > 0
+        select Sample.Create(capability.Value.Answers ? 1 : 0, MachineLabel(s, machine));
 
     /// <summary>Returns the number of times that each node was fenced.</summary>
-    public static IEnumerable<Sample> OfShots(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
-        ? s.Configuration.Nodes.Where(static node => !node.IsListener).Select(node => Sample.Of(Machines(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
+    public static IEnumerable<Sample> FencingCounts(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
+        ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember).Select(node => Sample.Create(Machines(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
         : [];
 
     /// <summary>Returns the local watchdog timeout, if a watchdog is configured for this node.</summary>
-    public static IEnumerable<Sample> OfWatchdog(TelemetrySnapshot s) => s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
+    public static IEnumerable<Sample> WatchdogTimeout(TelemetrySnapshot s) => s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
         ? []
-        : [Sample.Of(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
+        : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
 
     private static IReadOnlyList<MachineState> Machines(TelemetrySnapshot s) => s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
 
-    private static Label Of(TelemetrySnapshot s, MachineState machine) => new("machine", s.Configuration.NameOf(machine.Node));
+    private static Label MachineLabel(TelemetrySnapshot s, MachineState machine) => new("machine", s.Configuration.NameOf(machine.Node));
 }

@@ -11,21 +11,21 @@ namespace Membership.Daemon.Telemetry;
 internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Health.HealthBase
 {
     /// <summary>The interval at which a watch re-evaluates its health check.</summary>
-    public static readonly TimeSpan WatchPace = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The maximum number of concurrent health watches.</summary>
     public const int WatchesMax = 256;
 
-    private readonly StreamGate _watches = new(WatchesMax, "health is watched by");
+    private readonly StreamLimiter _watches = new(WatchesMax, "health is watched by");
 
     /// <summary>The number of open health watches.</summary>
     public int WatchCount => _watches.Count;
 
     public override async Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context)
     {
-        var status = await LookAsync(request.Service, context.CancellationToken);
+        var status = await EvaluateAsync(request.Service, context.CancellationToken);
         return status == HealthCheckResponse.Types.ServingStatus.ServiceUnknown
-            ? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_CHECK", $"health check {Text.Printable.Value(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.").ToException()
+            ? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_CHECK", $"health check {Text.Printable.Quote(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.").ToException()
             : new HealthCheckResponse { Status = status };
     }
 
@@ -38,25 +38,25 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
             await responseStream.WriteAsync(new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown }, context.CancellationToken);
             await Task.Delay(Timeout.InfiniteTimeSpan, time, context.CancellationToken);
         }
-        HealthCheckResponse.Types.ServingStatus? told = null;
-        using var pace = new PeriodicTimer(WatchPace, time);
+        HealthCheckResponse.Types.ServingStatus? lastSent = null;
+        using var timer = new PeriodicTimer(WatchInterval, time);
         do
         {
-            var status = await LookAsync(request.Service, context.CancellationToken);
-            if (status != told) await responseStream.WriteAsync(new HealthCheckResponse { Status = status }, context.CancellationToken);
-            told = status;
+            var status = await EvaluateAsync(request.Service, context.CancellationToken);
+            if (status != lastSent) await responseStream.WriteAsync(new HealthCheckResponse { Status = status }, context.CancellationToken);
+            lastSent = status;
         }
-        while (await pace.WaitForNextTickAsync(context.CancellationToken));
+        while (await timer.WaitForNextTickAsync(context.CancellationToken));
     }
 
     private static readonly HashSet<string> Services = [.. MethodTable.Services().Select(static service => service.FullName)];
 
     private static bool IsKnown(string name) => name.Length == 0 || HealthChecks.Names.Contains(name) || Services.Contains(name);
 
-    private async Task<HealthCheckResponse.Types.ServingStatus> LookAsync(string name, CancellationToken cancellationToken)
+    private async Task<HealthCheckResponse.Types.ServingStatus> EvaluateAsync(string name, CancellationToken cancellationToken)
     {
         if (!IsKnown(name)) return HealthCheckResponse.Types.ServingStatus.ServiceUnknown;
-        return HealthChecks.Find(await source.TakeAsync(cancellationToken), Services.Contains(name) ? "" : name).IsHealthy
+        return HealthChecks.Evaluate(await source.TakeSnapshotAsync(cancellationToken), Services.Contains(name) ? "" : name).IsHealthy
             ? HealthCheckResponse.Types.ServingStatus.Serving
             : HealthCheckResponse.Types.ServingStatus.NotServing;
     }

@@ -18,25 +18,25 @@ internal static class HealthChecks
     private const int DetailsMax = 4;
 
     /// <summary>Checks liveness, which requires only that the ring thread responds. The state of the cluster is not considered.</summary>
-    public static HealthCheck Live(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
+    public static HealthCheck CheckLiveness(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
         ? new HealthCheck(HealthNames.Live, true, "the process and its ring thread are responding")
         : new HealthCheck(HealthNames.Live, false, string.Create(CultureInfo.InvariantCulture,
-            $"the ring thread did not respond within {StatusSource<RingSample>.WaitMax.TotalSeconds} s: check for high load, swapping or an attached debugger"));
+            $"the ring thread did not respond within {RingSnapshotSource<RingSample>.QueryTimeout.TotalSeconds} s: check for high load, swapping or an attached debugger"));
 
     /// <summary>Checks readiness, which requires that the ring thread responds and a membership view is installed.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
-    /// <param name="wantsQuorum">True if this node's partition must also have quorum.</param>
-    public static HealthCheck Ready(TelemetrySnapshot? snapshot, bool wantsQuorum)
+    /// <param name="requiresQuorum">True if this node's partition must also have quorum.</param>
+    public static HealthCheck CheckReadiness(TelemetrySnapshot? snapshot, bool requiresQuorum)
     {
-        if (Live(snapshot) is { IsHealthy: false } dead) return dead with { Name = HealthNames.Ready };
+        if (CheckLiveness(snapshot) is { IsHealthy: false } notLive) return notLive with { Name = HealthNames.Ready };
         if (!snapshot!.Ring.HasView) return new HealthCheck(HealthNames.Ready, false, "no membership view is installed yet");   // Liveness implies a snapshot.
-        return wantsQuorum && !snapshot.Ring.Quorum.IsQuorate
+        return requiresQuorum && !snapshot.Ring.Quorum.IsQuorate
             ? new HealthCheck(HealthNames.Ready, false, $"not quorate: {snapshot.Ring.Quorum.Reason}")
             : new HealthCheck(HealthNames.Ready, true, "a membership view is installed");
     }
 
     /// <summary>The named checks. A check passes unless this node itself reports a problem of one of the listed kinds that no operator has hidden.</summary>
-    private static readonly (string Name, string Well, ProblemKind[] Kinds)[] Judged =
+    private static readonly (string Name, string Well, ProblemKind[] Kinds)[] ProblemChecks =
     [
         (HealthNames.Quorum, "this partition has quorum", [ProblemKind.NoQuorum]),
         (HealthNames.Witness, "the witness is available to this node, or none is configured", [ProblemKind.Witness]),
@@ -45,36 +45,36 @@ internal static class HealthChecks
         (HealthNames.ClockStall, "the ring thread has had no scheduling delays", [ProblemKind.Stalls]),
         (HealthNames.KeysExpiring, "no certificate expires soon", [ProblemKind.Certificate]),
         (HealthNames.ClientsSlow, "no client was disconnected for reading too slowly", [ProblemKind.ClientSlow]),
-        (HealthNames.Services, "all services that should be running are running", [ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.ResourceElsewhere]),
+        (HealthNames.Services, "all services that should be running are running", [ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.AddressConflict]),
     ];
 
     /// <summary>The names of all health checks.</summary>
-    public static IReadOnlyList<string> Names { get; } = [HealthNames.Live, HealthNames.Ready, HealthNames.Ring, .. Judged.Select(static check => check.Name)];
+    public static IReadOnlyList<string> Names { get; } = [HealthNames.Live, HealthNames.Ready, HealthNames.Ring, .. ProblemChecks.Select(static check => check.Name)];
 
     /// <summary>Evaluates the check with a name from <see cref="Names"/>. The empty name means readyz. A check that cannot be evaluated is unhealthy.</summary>
-    public static HealthCheck Find(TelemetrySnapshot? snapshot, string name) => name switch
+    public static HealthCheck Evaluate(TelemetrySnapshot? snapshot, string name) => name switch
     {
-        HealthNames.Live => Live(snapshot),
-        HealthNames.Ready or HealthNames.Whole => Ready(snapshot, wantsQuorum: false),
-        _ => All(snapshot).FirstOrDefault(check => check.Name == name) ?? Live(null) with { Name = name },
+        HealthNames.Live => CheckLiveness(snapshot),
+        HealthNames.Ready or HealthNames.Whole => CheckReadiness(snapshot, requiresQuorum: false),
+        _ => EvaluateAll(snapshot).FirstOrDefault(check => check.Name == name) ?? CheckLiveness(null) with { Name = name },
     };
 
     /// <summary>Evaluates all named health checks.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
     /// <param name="showsReasons">True if the details may quote program output. Otherwise they are filtered through <see cref="Redaction"/>.</param>
-    public static IReadOnlyList<HealthCheck> All(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
-        ? [Live(null) with { Name = HealthNames.Ring }]
-        : [Ring(snapshot), .. Judged.Select(check => Of(snapshot, check.Name, check.Well, check.Kinds, showsReasons))];
+    public static IReadOnlyList<HealthCheck> EvaluateAll(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
+        ? [CheckLiveness(null) with { Name = HealthNames.Ring }]
+        : [CheckRing(snapshot), .. ProblemChecks.Select(check => CheckProblems(snapshot, check.Name, check.Well, check.Kinds, showsReasons))];
 
-    private static HealthCheck Ring(TelemetrySnapshot snapshot) =>
-        Live(snapshot) is { IsHealthy: false } dead ? dead with { Name = HealthNames.Ring }
+    private static HealthCheck CheckRing(TelemetrySnapshot snapshot) =>
+        CheckLiveness(snapshot) is { IsHealthy: false } notLive ? notLive with { Name = HealthNames.Ring }
         : new HealthCheck(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no membership view is installed yet");
 
-    private static HealthCheck Of(TelemetrySnapshot snapshot, string name, string well, ProblemKind[] kinds, bool showsReasons)
+    private static HealthCheck CheckProblems(TelemetrySnapshot snapshot, string name, string healthyText, ProblemKind[] kinds, bool showsReasons)
     {
         var self = snapshot.Identity.Self.Id.Value;
-        var found = snapshot.Problems.Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Is(problem))).ToList();
-        var details = found.Take(DetailsMax).Select(problem => (showsReasons ? problem : Redaction.Of(problem)).Text);
-        return new HealthCheck(name, found.Count == 0, found.Count == 0 ? well : string.Join(' ', details));
+        var found = snapshot.Problems.Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Matches(problem))).ToList();
+        var details = found.Take(DetailsMax).Select(problem => (showsReasons ? problem : Redaction.Redact(problem)).Text);
+        return new HealthCheck(name, found.Count == 0, found.Count == 0 ? healthyText : string.Join(' ', details));
     }
 }

@@ -7,22 +7,22 @@ namespace Membership.Daemon.Telemetry;
 /// <summary>Publishes the metric table as instruments of one .NET meter. The instruments read the most recent snapshot, so the listener must make sure that snapshots are taken.</summary>
 internal sealed class MeterBridge : IDisposable
 {
-    private static readonly double[] Edges = [.. DurationHistogram.UpperEdges.ToArray().Select(static edge => edge / 1e9)];
+    private static readonly double[] BucketBoundaries = [.. DurationHistogram.UpperBounds.ToArray().Select(static edge => edge / 1e9)];
 
     private readonly Meter _meter = new(DaemonVersion.Product, DaemonVersion.Text);
     private readonly TelemetrySource _source;
-    private readonly List<HistogramFeed> _histograms = [];
+    private readonly List<HistogramRecorder> _histograms = [];
 
     public MeterBridge(IEnumerable<Metric> metrics, TelemetrySource source)
     {
         _source = source;
-        foreach (var metric in metrics.Where(static metric => !metric.IsOfRuntime)) Add(metric);
+        foreach (var metric in metrics.Where(static metric => !metric.IsProvidedByRuntime)) Add(metric);
     }
 
     /// <summary>Records in the histograms the measurements that were added since the previous snapshot. Not thread-safe.</summary>
-    public void Feed(TelemetrySnapshot snapshot)
+    public void RecordNewMeasurements(TelemetrySnapshot snapshot)
     {
-        foreach (var histogram in _histograms) histogram.Feed(snapshot);
+        foreach (var histogram in _histograms) histogram.RecordNewMeasurements(snapshot);
     }
 
     public void Dispose() => _meter.Dispose();
@@ -33,25 +33,25 @@ internal sealed class MeterBridge : IDisposable
         switch (metric.Kind)
         {
             case MetricKind.Counter when metric.Unit == "s":
-                _meter.CreateObservableCounter(metric.Name, () => Values<double>(metric), unit, metric.Help);
+                _meter.CreateObservableCounter(metric.Name, () => Observe<double>(metric), unit, metric.Help);
                 break;
             case MetricKind.Counter:
-                _meter.CreateObservableCounter(metric.Name, () => Values<long>(metric), unit, metric.Help);
+                _meter.CreateObservableCounter(metric.Name, () => Observe<long>(metric), unit, metric.Help);
                 break;
             case MetricKind.UpDown:
-                _meter.CreateObservableUpDownCounter(metric.Name, () => Values<long>(metric), unit, metric.Help);
+                _meter.CreateObservableUpDownCounter(metric.Name, () => Observe<long>(metric), unit, metric.Help);
                 break;
             case MetricKind.Gauge:
-                _meter.CreateObservableGauge(metric.Name, () => Values<double>(metric), unit, metric.Help);
+                _meter.CreateObservableGauge(metric.Name, () => Observe<double>(metric), unit, metric.Help);
                 break;
             case MetricKind.Histogram:
-                _histograms.Add(new HistogramFeed(metric, _meter.CreateHistogram(
-                    metric.Name, unit, metric.Help, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = Edges })));
+                _histograms.Add(new HistogramRecorder(metric, _meter.CreateHistogram(
+                    metric.Name, unit, metric.Help, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = BucketBoundaries })));
                 break;
         }
     }
 
-    private IEnumerable<Measurement<T>> Values<T>(Metric metric)
+    private IEnumerable<Measurement<T>> Observe<T>(Metric metric)
         where T : struct, INumber<T> =>
         _source.Last is { } snapshot ? metric.Read(snapshot).Select(static sample => new Measurement<T>(T.CreateTruncating(sample.Value), Tags(sample))) : [];
 
@@ -60,22 +60,22 @@ internal sealed class MeterBridge : IDisposable
 
     /// <summary>Copies new measurements from one of the ring thread's histograms into a standard .NET histogram.</summary>
     /// <remarks>The new durations in each bucket are recorded as their mean, which falls into the same bucket. Counts, buckets and sums therefore stay exact.</remarks>
-    private sealed class HistogramFeed(Metric metric, Histogram<double> instrument)
+    private sealed class HistogramRecorder(Metric metric, Histogram<double> instrument)
     {
-        private readonly Dictionary<string, DurationCounts> _fed = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, DurationCounts> _recorded = new(StringComparer.Ordinal);
 
-        public void Feed(TelemetrySnapshot snapshot)
+        public void RecordNewMeasurements(TelemetrySnapshot snapshot)
         {
             foreach (var sample in metric.Read(snapshot))
             {
                 if (sample.Durations is not { } durations) continue;
                 var key = string.Join('\0', sample.Labels.Select(static label => label.Value));
-                Feed(durations, _fed.GetValueOrDefault(key, DurationCounts.None), Tags(sample));
-                _fed[key] = durations;
+                RecordNewMeasurements(durations, _recorded.GetValueOrDefault(key, DurationCounts.None), Tags(sample));
+                _recorded[key] = durations;
             }
         }
 
-        private void Feed(DurationCounts durations, DurationCounts before, KeyValuePair<string, object?>[] tags)
+        private void RecordNewMeasurements(DurationCounts durations, DurationCounts before, KeyValuePair<string, object?>[] tags)
         {
             for (var bucket = 0; bucket < durations.Counts.Count; bucket++)
             {

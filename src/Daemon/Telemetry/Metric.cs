@@ -28,10 +28,10 @@ internal readonly record struct Label(string Name, string Value);
 internal sealed record Sample(double Value, DurationCounts? Durations, params Label[] Labels)
 {
     /// <summary>Creates a counter or gauge sample.</summary>
-    public static Sample Of(double value, params Label[] labels) => new(value, null, labels);
+    public static Sample Create(double value, params Label[] labels) => new(value, null, labels);
 
     /// <summary>Creates a histogram sample.</summary>
-    public static Sample Of(DurationCounts durations, params Label[] labels) => new(0, durations, labels);
+    public static Sample Create(DurationCounts durations, params Label[] labels) => new(0, durations, labels);
 }
 
 /// <summary>The definition of a metric. The Prometheus endpoint, the OTLP export and the documentation all use this one definition.</summary>
@@ -43,8 +43,8 @@ internal sealed record Sample(double Value, DurationCounts? Durations, params La
 internal sealed record Metric(string Name, MetricKind Kind, string Unit, string Help, Func<TelemetrySnapshot, IEnumerable<Sample>> Read)
 {
     /// <summary>An explicit Prometheus name, for cases where the derived name would be one that Prometheus reserves. Null to use the derived name.</summary>
-    public string? PageName { get; init; }
+    public string? PrometheusName { get; init; }
 
     /// <summary>True if the .NET runtime's own meter also provides this metric. The OTLP export then uses the runtime's version.</summary>
-    public bool IsOfRuntime { get; init; }
+    public bool IsProvidedByRuntime { get; init; }
 }

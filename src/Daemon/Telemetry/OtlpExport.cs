@@ -13,23 +13,23 @@ namespace Membership.Daemon.Telemetry;
 internal sealed class OtlpExport : IDisposable
 {
     /// <summary>The timeout of one export, in milliseconds.</summary>
-    private const int ExportMillisecondsMax = 5000;
+    private const int ExportTimeoutMilliseconds = 5000;
 
     private readonly MeterProvider _metrics;
     private readonly TracerProvider? _traces;
 
     /// <param name="settings">The collector's address, the protocol and the export interval.</param>
     /// <param name="identity">The identity of this daemon, exported as resource attributes.</param>
-    /// <param name="arrived">Called after each metrics export with whether the collector accepted it.</param>
-    public OtlpExport(TelemetryConfiguration settings, DaemonIdentity identity, Action<bool> arrived)
+    /// <param name="onExported">Called after each metrics export with whether the collector accepted it.</param>
+    public OtlpExport(TelemetryConfiguration settings, DaemonIdentity identity, Action<bool> onExported)
     {
         var collector = settings.Otlp ?? throw new ArgumentException("no collector is configured", nameof(settings));
-        var resource = ResourceBuilder.CreateEmpty().AddEnvironmentVariableDetector().AddAttributes(Resource.Of(identity).Select(static pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
+        var resource = ResourceBuilder.CreateEmpty().AddEnvironmentVariableDetector().AddAttributes(OtelResourceAttributes.Create(identity).Select(static pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
         _metrics = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(resource)
             .AddMeter(DaemonVersion.Product, "System.Runtime")
             .AddReader(new PeriodicExportingMetricReader(
-                new ToldExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "v1/metrics"), arrived), (int)settings.Interval.TotalMilliseconds, ExportMillisecondsMax))
+                new ResultReportingExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "v1/metrics"), onExported), (int)settings.Interval.TotalMilliseconds, ExportTimeoutMilliseconds))
             .Build();
         if (!settings.Traces) return;
         _traces = Sdk.CreateTracerProviderBuilder()
@@ -50,17 +50,17 @@ internal sealed class OtlpExport : IDisposable
     {
         exporter.Protocol = protocol == OtlpProtocol.Grpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = protocol == OtlpProtocol.Grpc ? collector : new Uri(collector.AbsoluteUri.TrimEnd('/') + "/" + path);
-        exporter.TimeoutMilliseconds = ExportMillisecondsMax;
+        exporter.TimeoutMilliseconds = ExportTimeoutMilliseconds;
         return exporter;
     }
 
     /// <summary>Reports the result of each export to a callback, because the OpenTelemetry package reports failures only to its own EventSource.</summary>
-    private sealed class ToldExporter(OtlpExporterOptions options, Action<bool> arrived) : OtlpMetricExporter(options)
+    private sealed class ResultReportingExporter(OtlpExporterOptions options, Action<bool> onExported) : OtlpMetricExporter(options)
     {
         public override ExportResult Export(in Batch<OpenTelemetry.Metrics.Metric> metrics)
         {
             var result = base.Export(metrics);
-            arrived(result == ExportResult.Success);
+            onExported(result == ExportResult.Success);
             return result;
         }
     }

@@ -16,5 +16,5 @@ internal static class PageLimits
     public const int HeadersMax = 32;
 
     /// <summary>How long a client may take to send its request line and headers.</summary>
-    public static readonly TimeSpan HeadersWithin = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(5);
 }

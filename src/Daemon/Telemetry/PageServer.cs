@@ -13,20 +13,20 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that <see cref="Others"/> handles.</summary>
+/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that <see cref="FallbackHandler"/> handles.</summary>
 /// <remarks>There is no authentication, so anyone who can reach the address can read it. Bind it to loopback or a management network.</remarks>
 internal sealed class PageServer : IAsyncDisposable
 {
-    private static readonly TimeSpan KeptAlive = TimeSpan.FromSeconds(75);   // Longer than the usual scrape interval.
+    private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(75);   // Longer than the usual scrape interval.
 
     private readonly WebApplication _app;
-    private readonly PageHosts _hosts;
+    private readonly HostHeaderAllowList _hosts;
     private readonly bool _showsReasons;
 
     private PageServer(WebApplication app, IPEndPoint address, CurrentConfiguration current)
     {
         _app = app;
-        _hosts = PageHosts.Of(current);
+        _hosts = HostHeaderAllowList.Create(current);
         _showsReasons = current.Value.Api.PageShows == PageShows.Reasons;
         Address = new Uri($"http://{address}/");
     }
@@ -35,7 +35,7 @@ internal sealed class PageServer : IAsyncDisposable
     public Uri Address { get; }
 
     /// <summary>Handles requests for all other paths, and returns false if the path is unknown. Set once the rest of the daemon has started.</summary>
-    public Func<HttpContext, Task<bool>> Others { get; set; } = static _ => Task.FromResult(false);
+    public Func<HttpContext, Task<bool>> FallbackHandler { get; set; } = static _ => Task.FromResult(false);
 
     /// <summary>Starts the HTTP server on the given address.</summary>
     /// <exception cref="IOException">The address is in use or is not assigned to this host.</exception>
@@ -46,13 +46,13 @@ internal sealed class PageServer : IAsyncDisposable
         builder.Services.AddSingleton(loggers);
         builder.Services.AddLogging();
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.WebHost.UseKestrel(kestrel => Limit(kestrel, address));
+        builder.WebHost.UseKestrel(kestrel => ConfigureKestrel(kestrel, address));
         builder.Services.Configure<SocketTransportOptions>(static transport => transport.CreateBoundListenSocket = GrpcListeners.BindTcp);
         var app = builder.Build();
         try
         {
             var server = new PageServer(app, address, current);
-            app.Run(context => server.AnswerAsync(context, source));
+            app.Run(context => server.HandleRequestAsync(context, source));
             await app.StartAsync();
             return server;
         }
@@ -71,7 +71,7 @@ internal sealed class PageServer : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    private static void Limit(KestrelServerOptions kestrel, IPEndPoint address)
+    private static void ConfigureKestrel(KestrelServerOptions kestrel, IPEndPoint address)
     {
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxConcurrentConnections = PageLimits.ConnectionsMax;
@@ -80,17 +80,17 @@ internal sealed class PageServer : IAsyncDisposable
         kestrel.Limits.MaxRequestLineSize = PageLimits.RequestLineBytesMax;
         kestrel.Limits.MaxRequestHeadersTotalSize = PageLimits.HeaderBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = PageLimits.HeadersMax;
-        kestrel.Limits.RequestHeadersTimeout = PageLimits.HeadersWithin;
-        kestrel.Limits.KeepAliveTimeout = KeptAlive;
+        kestrel.Limits.RequestHeadersTimeout = PageLimits.HeadersTimeout;
+        kestrel.Limits.KeepAliveTimeout = KeepAliveTimeout;
         kestrel.Listen(address, static listen => listen.Protocols = HttpProtocols.Http1);
     }
 
-    private async Task AnswerAsync(HttpContext context, TelemetrySource source)
+    private async Task HandleRequestAsync(HttpContext context, TelemetrySource source)
     {
         var path = context.Request.Path.Value;
         if (path is not ("/metrics" or "/livez" or "/readyz" or "/healthz"))
         {
-            if (!await Others(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
+            if (!await FallbackHandler(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
             return;
         }
         if (!HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method))
@@ -99,29 +99,29 @@ internal sealed class PageServer : IAsyncDisposable
             await WriteAsync(context, StatusCodes.Status405MethodNotAllowed, "this endpoint is read-only; use GET or HEAD\n");
             return;
         }
-        var snapshot = await source.TakeAsync(context.RequestAborted);
+        var snapshot = await source.TakeSnapshotAsync(context.RequestAborted);
         await (path switch
         {
             "/metrics" => snapshot is null
                 ? WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "the ring thread has not responded yet\n")
                 : WriteAsync(context, StatusCodes.Status200OK, PrometheusText.Write(MetricTable.All, snapshot), PrometheusText.ContentType),
-            "/livez" => WriteAsync(context, HealthChecks.Live(snapshot)),
-            "/readyz" => ReadyAsync(context, snapshot),
-            _ => HealthAsync(context, snapshot),
+            "/livez" => WriteAsync(context, HealthChecks.CheckLiveness(snapshot)),
+            "/readyz" => HandleReadinessAsync(context, snapshot),
+            _ => HandleHealthAsync(context, snapshot),
         });
     }
 
-    private static Task ReadyAsync(HttpContext context, TelemetrySnapshot? snapshot) => context.Request.Query["quorum"].ToString() switch
+    private static Task HandleReadinessAsync(HttpContext context, TelemetrySnapshot? snapshot) => context.Request.Query["quorum"].ToString() switch
     {
-        "" => WriteAsync(context, HealthChecks.Ready(snapshot, wantsQuorum: false)),
-        "required" => WriteAsync(context, HealthChecks.Ready(snapshot, wantsQuorum: true)),
+        "" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: false)),
+        "required" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: true)),
         _ => WriteAsync(context, StatusCodes.Status400BadRequest, "the only valid value of the quorum parameter is \"required\"\n"),
     };
 
     // Health probes send arbitrary Host headers, so the header never affects the status code. For a host name that is not allowed, the details are omitted.
-    private async Task HealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
+    private async Task HandleHealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
     {
-        var checks = HealthChecks.All(snapshot, _showsReasons);
+        var checks = HealthChecks.EvaluateAll(snapshot, _showsReasons);
         var isHealthy = checks.All(static check => check.IsHealthy);
         var text = new StringBuilder();
         if (context.Request.Query.ContainsKey("verbose"))

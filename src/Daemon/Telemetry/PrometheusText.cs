@@ -19,9 +19,9 @@ internal static class PrometheusText
     }
 
     /// <summary>Returns a metric's Prometheus name. Dots become underscores, and the unit suffix and, for counters, <c>_total</c> are appended.</summary>
-    public static string NameOf(Metric metric)
+    public static string GetPrometheusName(Metric metric)
     {
-        if (metric.PageName is { } own) return own;
+        if (metric.PrometheusName is { } explicitName) return explicitName;
         var name = metric.Name.Replace('.', '_') + metric.Unit switch
         {
             "s" => "_seconds",
@@ -37,44 +37,44 @@ internal static class PrometheusText
 
     private static void Write(StringBuilder text, Metric metric, IEnumerable<Sample> samples)
     {
-        var name = NameOf(metric);
+        var name = GetPrometheusName(metric);
         var isFirst = true;
         foreach (var sample in samples)
         {
             if (isFirst)
             {
-                text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {EscapeHelp(metric.Help)}\n# TYPE {name} {TypeOf(metric.Kind)}\n");
+                text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {EscapeHelp(metric.Help)}\n# TYPE {name} {GetTypeName(metric.Kind)}\n");
                 isFirst = false;
             }
             if (sample.Durations is { } durations) Write(text, name, sample.Labels, durations);
-            else Line(text, name, sample.Labels, null, sample.Value);
+            else WriteLine(text, name, sample.Labels, null, sample.Value);
         }
     }
 
     private static void Write(StringBuilder text, string name, Label[] labels, DurationCounts durations)
     {
-        long below = 0;
+        long cumulativeCount = 0;
         for (var bucket = 0; bucket < durations.Counts.Count; bucket++)
         {
-            below += durations.Counts[bucket];
-            Line(text, name + "_bucket", labels, Edge(bucket), below);
+            cumulativeCount += durations.Counts[bucket];
+            WriteLine(text, name + "_bucket", labels, FormatUpperBound(bucket), cumulativeCount);
         }
-        Line(text, name + "_sum", labels, null, durations.Sum / 1e9);
-        Line(text, name + "_count", labels, null, below);
+        WriteLine(text, name + "_sum", labels, null, durations.Sum / 1e9);
+        WriteLine(text, name + "_count", labels, null, cumulativeCount);
     }
 
-    private static string Edge(int bucket) =>
-        bucket < DurationHistogram.UpperEdges.Length ? (DurationHistogram.UpperEdges[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture) : "+Inf";
+    private static string FormatUpperBound(int bucket) =>
+        bucket < DurationHistogram.UpperBounds.Length ? (DurationHistogram.UpperBounds[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture) : "+Inf";
 
-    private static void Line(StringBuilder text, string name, Label[] labels, string? edge, double value)
+    private static void WriteLine(StringBuilder text, string name, Label[] labels, string? upperBound, double value)
     {
         text.Append(name);
-        if (labels.Length > 0 || edge is not null)
+        if (labels.Length > 0 || upperBound is not null)
         {
             text.Append('{');
             foreach (var label in labels) text.Append(CultureInfo.InvariantCulture, $"{label.Name}=\"{Escape(label.Value)}\",");
-            if (edge is null) text.Length--;
-            else text.Append(CultureInfo.InvariantCulture, $"le=\"{edge}\"");
+            if (upperBound is null) text.Length--;
+            else text.Append(CultureInfo.InvariantCulture, $"le=\"{upperBound}\"");
             text.Append('}');
         }
         text.Append(CultureInfo.InvariantCulture, $" {value:R}\n");
@@ -82,7 +82,7 @@ internal static class PrometheusText
 
     private static string EscapeHelp(string help) => help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
-    private static string TypeOf(MetricKind kind) => kind switch
+    private static string GetTypeName(MetricKind kind) => kind switch
     {
         MetricKind.Counter => "counter",
         MetricKind.Histogram => "histogram",

@@ -20,7 +20,7 @@ internal static class Redaction
     private static readonly HashSet<string> PublicEvents = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
 
     /// <summary>Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.</summary>
-    public static Problem Of(Problem problem)
+    public static Problem Redact(Problem problem)
     {
         var kind = problem.Id.Split(':')[0];
         if (PublicProblems.Contains(kind)) return problem;
@@ -30,19 +30,19 @@ internal static class Redaction
             Id = problem.Id,
             Level = problem.Level,
             About = problem.About,
-            Text = Summary(kind, problem.About),
+            Text = FormatGenericText(kind, problem.About),
             Next = "This page does not show the details. Use mbr to see them.",
             Command = isResource ? $"mbr why {problem.About}" : "mbr status",
         };
     }
 
     /// <summary>Returns a copy of a history event without its reason. The text is replaced by a generic one unless the event's kind is public.</summary>
-    public static HistoryEvent Of(HistoryEvent happened) => new(happened)
+    public static HistoryEvent Redact(HistoryEvent historyEvent) => new(historyEvent)
     {
         Reason = "",
-        Text = happened.Kind switch
+        Text = historyEvent.Kind switch
         {
-            var kind when PublicEvents.Contains(kind) => happened.Text,
+            var kind when PublicEvents.Contains(kind) => historyEvent.Text,
             "operator" => "an operator ran a command",
             "files" => "the configuration changed",
             "lock" => "the locks of a lost node were released",
@@ -50,20 +50,20 @@ internal static class Redaction
         },
     };
 
-    private static string Summary(string kind, string about) => kind switch
+    private static string FormatGenericText(string kind, string subject) => kind switch
     {
-        "resource-down" => $"{about} is not running.",
-        "resource-unknown" => $"The state of {about} is unknown.",
-        "resource-moving" => $"{about} is starting or stopping.",
-        "resource-failures" => $"{about} has failed before.",
-        "resource-held" => $"{about} is held by an operator.",
-        "fence-device" => $"A fence device of {about} needs attention.",
+        "resource-down" => $"{subject} is not running.",
+        "resource-unknown" => $"The state of {subject} is unknown.",
+        "resource-moving" => $"{subject} is starting or stopping.",
+        "resource-failures" => $"{subject} has failed before.",
+        "resource-held" => $"{subject} is held by an operator.",
+        "fence-device" => $"A fence device of {subject} needs attention.",
         "fence-missing" => "Some nodes cannot be fenced.",
-        "fence-running" => $"{about} is being fenced.",
-        "machine-off" => $"{about} was fenced and remains powered off.",
-        "watchdog" => $"The watchdog of {about} needs attention.",
-        "witness" => $"The witness {about} needs attention.",
-        "file-mistake" => $"The configuration file of {about} has an error.",
-        _ => $"{about} has a problem of kind {kind}.",
+        "fence-running" => $"{subject} is being fenced.",
+        "machine-off" => $"{subject} was fenced and remains powered off.",
+        "watchdog" => $"The watchdog of {subject} needs attention.",
+        "witness" => $"The witness {subject} needs attention.",
+        "file-mistake" => $"The configuration file of {subject} has an error.",
+        _ => $"{subject} has a problem of kind {kind}.",
     };
 }

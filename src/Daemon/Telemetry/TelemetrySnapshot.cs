@@ -28,7 +28,7 @@ internal sealed record RingSample(
     Instant Now,
     TotemState State,
     bool HasView,
-    IReadOnlyList<(NodeId Node, NodeStanding Standing)> Standing,
+    IReadOnlyList<(NodeId Node, NodeMembershipState NodeStates)> NodeStates,
     IReadOnlyList<PeerStatus> Peers,
     QuorumState Quorum,
     long FramesResent,
@@ -38,25 +38,25 @@ internal sealed record RingSample(
     int QueuedMessages,
     IReadOnlyList<(LinkId Link, long BytesReceived, long BytesSent)> Links,
     IReadOnlyList<(string Reason, long Count)> Dropped,
-    RingReading Metrics,
-    ResourceReading Resources)
+    RingMetricsSnapshot Metrics,
+    ResourceMetricsSnapshot Resources)
 {
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
-    public static RingSample Take(RingView ring, NodeStates states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> groupsShown) => new(
+    public static RingSample Capture(RingQueryContext ring, NodeStateTracker states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> exportedGroups) => new(
         configuration,
         ring.Now,
         ring.Node.State,
         ring.Node.View is not null,
         [.. configuration.Nodes.Select(node => (node.Id, states[node.Id].Standing))],
-        ring.Node.Links.Describe(ring.Now),
+        ring.Node.Links.GetStatus(ring.Now),
         ring.Node.Quorum,
         ring.Node.Counters.FramesResent,
         ring.Node.Counters.FramesDuplicate,
         ring.Node.Counters.TokenLosses,
         ring.Node.QuorumMalformed,
         ring.Node.QueuedMessages,
-        [.. ring.Io.Select(link => (link.Link, link.BytesReceived, link.BytesSent))],
-        [.. EnumWords.DropReasons.Select(r => (r.Name, ring.Node.Links.Dropped(r.Reason)))],
-        metrics.Read(ring.Now, groupsShown),
+        [.. ring.LinkCounters.Select(link => (link.Link, link.BytesReceived, link.BytesSent))],
+        [.. EnumNames.DropReasons.Select(r => (r.Name, ring.Node.Links.Dropped(r.Reason)))],
+        metrics.Read(ring.Now, exportedGroups),
         metrics.Resources.Read(ring.Now));
 }

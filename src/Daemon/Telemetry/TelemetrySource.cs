@@ -5,7 +5,7 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Telemetry;
 
 /// <summary>Produces telemetry snapshots by querying the ring thread with a short timeout.</summary>
-internal sealed class TelemetrySource(DaemonIdentity identity, StatusSource<RingSample> ring, Func<ProcessSample> process)
+internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingSample> ring, Func<ProcessSample> process)
 {
     private TelemetrySnapshot? _last;
 
@@ -13,25 +13,25 @@ internal sealed class TelemetrySource(DaemonIdentity identity, StatusSource<Ring
     public TelemetrySnapshot? Last => Volatile.Read(ref _last);
 
     /// <summary>Returns the current problems. Set once by the component that evaluates them.</summary>
-    public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> Judge { get; set; } = static _ => Task.FromResult<IReadOnlyList<V1.Problem>>([]);
+    public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> ProblemProvider { get; set; } = static _ => Task.FromResult<IReadOnlyList<V1.Problem>>([]);
 
     /// <summary>Takes a snapshot. Returns null if the ring thread has never responded, or stopped before its first response.</summary>
-    public async Task<TelemetrySnapshot?> TakeAsync(CancellationToken cancellationToken)
+    public async Task<TelemetrySnapshot?> TakeSnapshotAsync(CancellationToken cancellationToken)
     {
-        var judging = JudgeAsync(cancellationToken);   // Run both queries concurrently, because each may wait for the ring thread.
-        var (sample, isFresh) = await AskAsync(cancellationToken);
-        var problems = await judging;
+        var problemsTask = GetProblemsAsync(cancellationToken);   // Run both queries concurrently, because each may wait for the ring thread.
+        var (sample, isFresh) = await QueryRingAsync(cancellationToken);
+        var problems = await problemsTask;
         if (sample is null) return null;
         var snapshot = new TelemetrySnapshot(identity, sample, isFresh, process()) { Problems = problems };
         Volatile.Write(ref _last, snapshot);
         return snapshot;
     }
 
-    private async Task<IReadOnlyList<V1.Problem>> JudgeAsync(CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<V1.Problem>> GetProblemsAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await Judge(cancellationToken);
+            return await ProblemProvider(cancellationToken);
         }
         catch (RingStoppedException)
         {
@@ -39,7 +39,7 @@ internal sealed class TelemetrySource(DaemonIdentity identity, StatusSource<Ring
         }
     }
 
-    private async Task<(RingSample? Sample, bool IsFresh)> AskAsync(CancellationToken cancellationToken)
+    private async Task<(RingSample? Sample, bool IsFresh)> QueryRingAsync(CancellationToken cancellationToken)
     {
         try
         {

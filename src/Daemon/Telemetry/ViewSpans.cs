@@ -23,14 +23,14 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         AllowSynchronousContinuations = false,
         FullMode = BoundedChannelFullMode.Wait,   // Makes TryWrite fail when the queue is full.
     });
-    private readonly List<ActivityEvent> _steps = [];
-    private Instant? _since;
+    private readonly List<ActivityEvent> _phases = [];
+    private Instant? _viewChangeStartedAt;
 
     /// <summary>Queues a ring event if it belongs to a view change. Called on the ring thread and never blocks.</summary>
-    public void Add(RingEvent happened)
+    public void Add(RingEvent ringEvent)
     {
-        if (happened is RingEvent.View { Value.Transitional: false } or RingEvent.OfNode { Fact: NodeFact.Ring { Fact: TotemFact.Gathering or TotemFact.StateChanged } })
-            _events.Writer.TryWrite(happened);
+        if (ringEvent is RingEvent.View { Value.Transitional: false } or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering or TotemLogEvent.StateChanged } })
+            _events.Writer.TryWrite(ringEvent);
     }
 
     /// <summary>Turns the queued events into spans until cancelled.</summary>
@@ -40,7 +40,7 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         {
             while (await _events.Reader.WaitToReadAsync(cancellationToken))
             {
-                while (_events.Reader.TryRead(out var happened)) Take(happened);
+                while (_events.Reader.TryRead(out var ringEvent)) HandleEvent(ringEvent);
             }
         }
         catch (OperationCanceledException)
@@ -49,16 +49,16 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         }
     }
 
-    private void Take(RingEvent happened)
+    private void HandleEvent(RingEvent ringEvent)
     {
-        switch (happened)
+        switch (ringEvent)
         {
-            case RingEvent.OfNode { Fact: NodeFact.Ring { Fact: TotemFact.Gathering gathering } }:
-                _since ??= happened.Now;
-                Step("gather", happened.Now, new("membership.gather.reason", gathering.Reason.ToString()));
+            case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gathering } }:
+                _viewChangeStartedAt ??= ringEvent.Now;
+                AddPhase("gather", ringEvent.Now, new("membership.gather.reason", gathering.Reason.ToString()));
                 break;
-            case RingEvent.OfNode { Fact: NodeFact.Ring { Fact: TotemFact.StateChanged { To: TotemState.Commit or TotemState.Recovery } changed } }:
-                Step(changed.To.ToString().ToLowerInvariant(), happened.Now, new("membership.ring.id", changed.Ring.ToString()));
+            case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged { To: TotemState.Commit or TotemState.Recovery } changed } }:
+                AddPhase(changed.To.ToString().ToLowerInvariant(), ringEvent.Now, new("membership.ring.id", changed.Ring.ToString()));
                 break;
             case RingEvent.View installed:
                 Write(installed);
@@ -66,9 +66,9 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         }
     }
 
-    private void Step(string name, Instant at, KeyValuePair<string, object?> tag)
+    private void AddPhase(string name, Instant at, KeyValuePair<string, object?> tag)
     {
-        if (_steps.Count < QueueMax) _steps.Add(new ActivityEvent(name, Wall(at), new ActivityTagsCollection([tag])));
+        if (_phases.Count < QueueMax) _phases.Add(new ActivityEvent(name, ToWallClock(at), new ActivityTagsCollection([tag])));
     }
 
     private void Write(RingEvent.View installed)
@@ -77,17 +77,17 @@ internal sealed class ViewSpans(MonotonicClock clock, TimeProvider time)
         {
             if (span is not null)
             {
-                span.SetStartTime(Wall(_since ?? installed.Now).UtcDateTime);
+                span.SetStartTime(ToWallClock(_viewChangeStartedAt ?? installed.Now).UtcDateTime);
                 span.SetTag("membership.view.id", installed.Value.Id.ToString());
                 span.SetTag("membership.view.members", string.Join(',', installed.Value.Members.Select(static member => member.Node.Value)));
                 span.Start();
-                foreach (var step in _steps) span.AddEvent(step);
-                span.SetEndTime(Wall(installed.Now).UtcDateTime);
+                foreach (var phase in _phases) span.AddEvent(phase);
+                span.SetEndTime(ToWallClock(installed.Now).UtcDateTime);
             }
         }
-        _steps.Clear();
-        _since = null;
+        _phases.Clear();
+        _viewChangeStartedAt = null;
     }
 
-    private DateTimeOffset Wall(Instant at) => time.GetUtcNow() - (clock.Now - at);
+    private DateTimeOffset ToWallClock(Instant at) => time.GetUtcNow() - (clock.Now - at);
 }

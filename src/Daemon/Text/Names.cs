@@ -7,8 +7,8 @@ internal static class Names
     public const int Max = 8;
 
     /// <summary>Joins names into a phrase such as "n1, n2 and n3".</summary>
-    public static string Of(IReadOnlyList<string> names, string last = "and") => names.Count > Max ? $"{string.Join(", ", names.Take(Max))} {last} {names.Count - Max} more"
-        : names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {last} {names[^1]}"
+    public static string Join(IReadOnlyList<string> names, string conjunction = "and") => names.Count > Max ? $"{string.Join(", ", names.Take(Max))} {conjunction} {names.Count - Max} more"
+        : names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}"
         : string.Concat(names);
 
     /// <summary>Joins two names into one identifier that does not depend on their order.</summary>

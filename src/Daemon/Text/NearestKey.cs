@@ -7,20 +7,20 @@ internal static class NearestKey
     private const int WordMax = 64;
 
     /// <summary>Returns the known word with the smallest edit distance (insert, delete, replace, swap neighbours), or null if none is close.</summary>
-    public static string? Of(string word, IEnumerable<string> known)
+    public static string? Find(string word, IEnumerable<string> known)
     {
         if (word.Length is 0 or > WordMax) return null;
-        var folded = Fold(word);
+        var normalized = Normalize(word);
         var (best, fewest) = ("", int.MaxValue);
         foreach (var candidate in known)
         {
-            var edits = Distance(folded, Fold(candidate));
+            var edits = Distance(normalized, Normalize(candidate));
             if (edits < fewest) (best, fewest) = (candidate, edits);
         }
         return fewest <= Math.Max(1, Math.Max(word.Length, best.Length) / 3) ? best : null;
     }
 
-    private static string Fold(string word) => word.ToLowerInvariant().Replace('-', '_');
+    private static string Normalize(string word) => word.ToLowerInvariant().Replace('-', '_');
 
     // Computes the optimal string alignment distance, keeping only three rows of the matrix.
     private static int Distance(string a, string b)

@@ -7,7 +7,7 @@ namespace Membership.Daemon.Text;
 internal static class NodeAddress
 {
     /// <summary>Parses an IP address literal. Rejects the non-standard forms that the C library accepts, such as <c>10.1</c> or <c>0x7f000001</c>.</summary>
-    public static bool TryRead(ReadOnlySpan<char> text, out IPAddress address)
+    public static bool TryParse(ReadOnlySpan<char> text, out IPAddress address)
     {
         address = IPAddress.None;
         if (!IPAddress.TryParse(text, out var parsed)) return false;
@@ -16,7 +16,7 @@ internal static class NodeAddress
     }
 
     /// <summary>Returns a noun phrase that explains why the address cannot be a node's address, or null if it can.</summary>
-    public static string? WhyUnusable(IPAddress address)
+    public static string? CheckNodeAddress(IPAddress address)
     {
         if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return "the wildcard address";
         if (address.Equals(IPAddress.Broadcast)) return "the broadcast address";
@@ -28,9 +28,9 @@ internal static class NodeAddress
     /// <summary>Returns a noun phrase that explains why the address cannot be a virtual IP, or null if it can.</summary>
     /// <param name="address">The address that clients would connect to.</param>
     /// <param name="prefix">The prefix length, or 0 if it is not specified.</param>
-    public static string? WhyNotMovable(IPAddress address, int prefix)
+    public static string? CheckVirtualIp(IPAddress address, int prefix)
     {
-        if (WhyUnusable(address) is { } why) return why;
+        if (CheckNodeAddress(address) is { } why) return why;
         if (IPAddress.IsLoopback(address)) return "a loopback address, which other hosts cannot reach";
         var bits = address.GetAddressBytes().Length * 8;
         if (prefix == 0 || bits - prefix < 2) return null;   // a subnet of one or two addresses has no network or broadcast address

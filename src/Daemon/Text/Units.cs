@@ -19,24 +19,24 @@ internal static class Units
     private static readonly (string Unit, long Bytes)[] Sizes = [("B", 1), ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30)];
 
     /// <summary>Parses a duration such as <c>250ms</c> or <c>1.5s</c>. The units are us, ms, s, m and h.</summary>
-    public static bool TryDuration(string text, out TimeSpan duration)
+    public static bool TryParseDuration(string text, out TimeSpan duration)
     {
-        var ok = TryWithUnit(text, Durations, out var ticks);
+        var ok = TryParseWithUnit(text, Durations, out var ticks);
         duration = new TimeSpan(ticks);
         return ok;
     }
 
     /// <summary>Parses a size such as <c>64KiB</c>. The units are B, KiB, MiB and GiB.</summary>
-    public static bool TrySize(string text, out long bytes) => TryWithUnit(text, Sizes, out bytes);
+    public static bool TryParseSize(string text, out long bytes) => TryParseWithUnit(text, Sizes, out bytes);
 
     /// <summary>Formats a duration in configuration file syntax.</summary>
-    public static string Text(TimeSpan duration) => WithUnit(duration.Ticks, Durations.AsSpan(0, 3));
+    public static string Format(TimeSpan duration) => FormatWithUnit(duration.Ticks, Durations.AsSpan(0, 3));
 
     /// <summary>Formats a size in configuration file syntax.</summary>
-    public static string Text(long bytes) => WithUnit(bytes, Sizes);
+    public static string Format(long bytes) => FormatWithUnit(bytes, Sizes);
 
     /// <summary>Parses an endpoint such as <c>10.0.0.1:5405</c> or <c>[fd00::1]:5405</c>. The port is required, and host names are not accepted.</summary>
-    public static bool TryEndPoint(string text, out IPEndPoint endPoint)
+    public static bool TryParseEndPoint(string text, out IPEndPoint endPoint)
     {
         endPoint = new IPEndPoint(IPAddress.None, 0);
         var colon = text.LastIndexOf(':');
@@ -45,13 +45,13 @@ internal static class Units
         var bracketed = host is ['[', .., ']'];
         if (bracketed) host = host[1..^1];
         if (!ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)) return false;
-        if (!NodeAddress.TryRead(host, out var address)) return false;
+        if (!NodeAddress.TryParse(host, out var address)) return false;
         if (bracketed != (address.AddressFamily == AddressFamily.InterNetworkV6)) return false;
         endPoint = new IPEndPoint(address, port);
         return true;
     }
 
-    private static bool TryWithUnit(string text, (string Unit, long Factor)[] units, out long value)
+    private static bool TryParseWithUnit(string text, (string Unit, long Factor)[] units, out long value)
     {
         value = 0;
         var digits = text.AsSpan().IndexOfAnyExcept(NumberCharacters);
@@ -64,7 +64,7 @@ internal static class Units
         return true;
     }
 
-    private static string WithUnit(long value, ReadOnlySpan<(string Unit, long Factor)> units)
+    private static string FormatWithUnit(long value, ReadOnlySpan<(string Unit, long Factor)> units)
     {
         var best = units[0];
         foreach (var unit in units)

@@ -5,12 +5,12 @@ using Membership.Totem;
 namespace Membership.Daemon.Views;
 
 /// <summary>Stores this daemon's recent messages and views in total order. The ring thread writes each record once, and any number of subscribers read independently.</summary>
-/// <remarks>The records are in a <see cref="RecordRing"/>. Unlike in the group log, every reader reads every record.</remarks>
+/// <remarks>The records are in a <see cref="CircularRecordLog"/>. Unlike in the group log, every reader reads every record.</remarks>
 /// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
-internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordRing(bytes, Unsafe.SizeOf<DeliveryRecord>())
+internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : CircularRecordLog(bytes, Unsafe.SizeOf<DeliveryRecord>())
 {
     private readonly BatchSignal _signal = new();
-    private long _publishedPositionBefore;   // Written before the published offset, and the last position after it. If the two positions match, the offset belongs to them.
+    private long _positionBeingPublished;   // Written before the published offset, and the last position after it. If the two positions match, the offset belongs to them.
 
     /// <summary>Appends a message, which becomes visible to readers after <see cref="Publish"/>. Call only on the ring thread.</summary>
     public void Append(in Delivery delivery, ReadOnlySpan<byte> payload, long time)
@@ -19,7 +19,7 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
         record.Time = time;
         record.Seq = delivery.Seq.Value;
         record.Counter = delivery.Counter;
-        record.SenderBoot = delivery.SenderBoot;
+        record.SenderIncarnation = delivery.SenderIncarnation;
         record.RingSequence = delivery.Ring.Sequence;
         record.RingIncarnation = delivery.Ring.Incarnation;
         record.RingRepresentative = delivery.Ring.Representative.Value;
@@ -40,7 +40,7 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
     /// <summary>Makes the appended records visible and wakes the waiting readers. Call it once per batch, on the ring thread.</summary>
     public void Publish()
     {
-        Volatile.Write(ref _publishedPositionBefore, NextPosition - 1);
+        Volatile.Write(ref _positionBeingPublished, NextPosition - 1);
         MarkPublished();
         _signal.Raise();
     }
@@ -61,8 +61,8 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
         while (true)
         {
             var position = LastPosition;
-            var offset = Published;
-            if (Volatile.Read(ref _publishedPositionBefore) == position) return new DeliveryReader(this, offset, position);
+            var offset = PublishedOffset;
+            if (Volatile.Read(ref _positionBeingPublished) == position) return new DeliveryReader(this, offset, position);
             Thread.SpinWait(1);
         }
     }
@@ -70,10 +70,10 @@ internal sealed class DeliveryLog(int bytes = RecordRing.DefaultBytes) : RecordR
     /// <summary>Creates a reader for the records after <paramref name="position"/>, or returns null if that position is unavailable. Also returns the oldest resumable position.</summary>
     public DeliveryReader? ReadAfter(long position, out long oldest)
     {
-        oldest = OldestResumable();
+        oldest = GetOldestResumablePosition();
         if (position == LastPosition && ReadFromNow() is { } now && now.Position == position) return now;
         if (position < oldest || position > LastPosition) return null;
-        if (OffsetOf(position + 1) is not { } from) return null;
+        if (FindOffset(position + 1) is not { } from) return null;
         return new DeliveryReader(this, from, position);
     }
 }

@@ -6,26 +6,26 @@ namespace Membership.Daemon.Views;
 /// <param name="log">The log to read.</param>
 /// <param name="offset">The offset of the first record to read.</param>
 /// <param name="position">The position to start after. Events up to and including it are skipped.</param>
-internal sealed class DeliveryReader(DeliveryLog log, long offset, long position) : IPacedReader
+internal sealed class DeliveryReader(DeliveryLog log, long offset, long position) : IBackpressureReader
 {
-    private byte[] _payload = GC.AllocateUninitializedArray<byte>(RecordRing.InlineBytesMax);
-    private long _next = offset;
+    private byte[] _payload = GC.AllocateUninitializedArray<byte>(CircularRecordLog.InlineBytesMax);
+    private long _nextOffset = offset;
 
     /// <summary>The position of the last event read, or the start position if no event has been read yet.</summary>
     public long Position { get; private set; } = position;
 
-    public long Unread => Volatile.Read(ref _next);
+    public long FirstUnreadOffset => Volatile.Read(ref _nextOffset);
 
     /// <summary>Reads the next event. The payload is valid until the next call.</summary>
-    public ReadResult Next(out DeliveryRecord record, out ReadOnlySpan<byte> payload)
+    public ReadResult ReadNext(out DeliveryRecord record, out ReadOnlySpan<byte> payload)
     {
         payload = default;
         while (true)
         {
-            var found = log.Read(ref _next, log.Published, out record, out var at);
+            var found = log.Read(ref _nextOffset, log.PublishedOffset, out record, out var recordOffset);
             if (found != ReadResult.Event) return found;
             if (record.Position <= Position) continue;   // A resumed reader starts at an index entry and skips ahead to its position.
-            if (!TryPayload(at, record.Prefix, out payload)) return ReadResult.Overwritten;
+            if (!TryCopyPayload(recordOffset, record.Prefix, out payload)) return ReadResult.Overwritten;
             Position = record.Position;
             return ReadResult.Event;
         }
@@ -44,13 +44,13 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
         return true;
     }
 
-    private bool TryPayload(long at, RecordPrefix record, out ReadOnlySpan<byte> payload)
+    private bool TryCopyPayload(long recordOffset, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
-        if (!log.TryPayload(at, record, out payload)) return false;
-        if (record.Size > RecordRing.ReusedBytesMax) return true;
-        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(RecordRing.ReusedBytesMax);
+        if (!log.TryGetPayload(recordOffset, record, out payload)) return false;
+        if (record.Size > CircularRecordLog.ReusedBytesMax) return true;
+        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(CircularRecordLog.ReusedBytesMax);
         payload.CopyTo(_payload);   // Copy first, because the writer may overwrite the log at any moment.
         payload = _payload.AsSpan(0, payload.Length);
-        return log.IsIntact(at, record);
+        return log.IsIntact(recordOffset, record);
     }
 }

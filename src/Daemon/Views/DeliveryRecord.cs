@@ -22,7 +22,7 @@ internal struct DeliveryRecord
     public ulong Counter;
 
     /// <summary>The incarnation id of the sending daemon.</summary>
-    public ulong SenderBoot;
+    public ulong SenderIncarnation;
 
     /// <summary>The sequence number of the ring that ordered the message.</summary>
     public ulong RingSequence;

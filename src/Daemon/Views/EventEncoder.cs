@@ -18,65 +18,65 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
     private byte[] _ringText = [];
 
     /// <summary>Writes the daemon's incarnation id into the response. The field does not count as an event.</summary>
-    public void Boot(ulong boot) => Boot(Proto.SubscribeResponse.BootFieldNumber, boot);
+    public void WriteIncarnationId(ulong incarnationId) => WriteIncarnationId(Proto.SubscribeResponse.BootFieldNumber, incarnationId);
 
     /// <summary>Adds a delivered message to the response.</summary>
-    public void Message(in DeliveryRecord record, ReadOnlySpan<byte> payload)
+    public void AddDelivery(in DeliveryRecord record, ReadOnlySpan<byte> payload)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         if (headersOnly) SHA256.HashData(payload, hash);
-        var tellRing = record.Ring != _ring;
-        if (tellRing)
+        var includeRingId = record.Ring != _ring;
+        if (includeRingId)
         {
             _ring = record.Ring;
             _ringText = Encoding.ASCII.GetBytes(_ring.ToString());
             _knownSenders.Clear();
         }
-        var tellBoot = _knownSenders.Add(record.Sender);
+        var includeIncarnation = _knownSenders.Add(record.Sender);
 
-        var atLeast = headersOnly ? 0 : payload.Length;
-        var happened = Begin(record.Position, record.Time, atLeast);
-        var message = Open(Proto.RingEvent.MessageFieldNumber, atLeast);
-        if (tellRing) Bytes(Proto.RingMessage.RingIdFieldNumber, _ringText);
-        Number(Proto.RingMessage.SeqFieldNumber, record.Seq);
-        Number(Proto.RingMessage.IndexFieldNumber, (uint)record.Index);
-        Number(Proto.RingMessage.SenderFieldNumber, record.Sender);
-        if (tellBoot) Boot(Proto.RingMessage.BootFieldNumber, record.SenderBoot);
-        Number(Proto.RingMessage.CounterFieldNumber, record.Counter);
-        Number(Proto.RingMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
-        if (!headersOnly && payload.Length > 0) Bytes(Proto.RingMessage.PayloadFieldNumber, payload);
-        Number(Proto.RingMessage.SizeFieldNumber, (uint)record.Size);
-        if (headersOnly) Bytes(Proto.RingMessage.Sha256FieldNumber, hash[..HashBytes]);
-        Number(Proto.RingMessage.ServiceFieldNumber, record.Service);
-        Close(message);
-        Close(happened);
+        var minLength = headersOnly ? 0 : payload.Length;
+        var ringEvent = BeginEvent(record.Position, record.Time, minLength);
+        var message = BeginMessage(Proto.RingEvent.MessageFieldNumber, minLength);
+        if (includeRingId) WriteBytes(Proto.RingMessage.RingIdFieldNumber, _ringText);
+        WriteVarint(Proto.RingMessage.SeqFieldNumber, record.Seq);
+        WriteVarint(Proto.RingMessage.IndexFieldNumber, (uint)record.Index);
+        WriteVarint(Proto.RingMessage.SenderFieldNumber, record.Sender);
+        if (includeIncarnation) WriteIncarnationId(Proto.RingMessage.BootFieldNumber, record.SenderIncarnation);
+        WriteVarint(Proto.RingMessage.CounterFieldNumber, record.Counter);
+        WriteVarint(Proto.RingMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
+        if (!headersOnly && payload.Length > 0) WriteBytes(Proto.RingMessage.PayloadFieldNumber, payload);
+        WriteVarint(Proto.RingMessage.SizeFieldNumber, (uint)record.Size);
+        if (headersOnly) WriteBytes(Proto.RingMessage.Sha256FieldNumber, hash[..HashBytes]);
+        WriteVarint(Proto.RingMessage.ServiceFieldNumber, record.Service);
+        EndMessage(message);
+        EndMessage(ringEvent);
     }
 
     /// <summary>Adds a view to the response. The following messages repeat the ring id and the sender incarnations.</summary>
-    public void View(long position, long time, Proto.View view)
+    public void AddView(long position, long time, Proto.View view)
     {
         _ring = RingId.None;
-        AddMessage(position, time, view, Proto.RingEvent.ViewFieldNumber);
+        AddEvent(position, time, view, Proto.RingEvent.ViewFieldNumber);
     }
 
     /// <summary>Adds the final event for a client that is being disconnected for reading too slowly.</summary>
-    public void Cut(long position, long time, Proto.Cut cut) => AddMessage(position, time, cut, Proto.RingEvent.CutFieldNumber);
+    public void AddDisconnect(long position, long time, Proto.Cut cut) => AddEvent(position, time, cut, Proto.RingEvent.CutFieldNumber);
 
-    private void AddMessage(long position, long time, IMessage message, int field)
+    private void AddEvent(long position, long time, IMessage message, int field)
     {
         var size = message.CalculateSize();
-        var happened = Begin(position, time, size);
-        Message(field, message, size);
-        Close(happened);
+        var ringEvent = BeginEvent(position, time, size);
+        WriteMessage(field, message, size);
+        EndMessage(ringEvent);
     }
 
-    private Opened Begin(long position, long time, int atLeast)
+    private OpenMessage BeginEvent(long position, long time, int minLength)
     {
-        Ensure(atLeast + HeaderBytesMax);
+        EnsureCapacity(minLength + HeaderBytesMax);
         CountEvent();
-        var happened = Open(Proto.SubscribeResponse.EventsFieldNumber, atLeast);
-        Number(Proto.RingEvent.PositionFieldNumber, (ulong)position);
-        Number(Proto.RingEvent.TNsFieldNumber, (ulong)time);
-        return happened;
+        var ringEvent = BeginMessage(Proto.SubscribeResponse.EventsFieldNumber, minLength);
+        WriteVarint(Proto.RingEvent.PositionFieldNumber, (ulong)position);
+        WriteVarint(Proto.RingEvent.TNsFieldNumber, (ulong)time);
+        return ringEvent;
     }
 }

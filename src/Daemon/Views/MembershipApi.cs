@@ -21,15 +21,15 @@ internal sealed class MembershipApi(
     RingHost host,
     DeliveryLog log,
     ViewHistory views,
-    QuorumHistory verdicts,
+    QuorumHistory quorumHistory,
     ReceiptTable receipts,
-    Func<CancellationToken, Task<StatusLook>> look,
-    StatusReport report,
+    Func<CancellationToken, Task<StatusInputs>> getStatusInputs,
+    StatusResponseBuilder statusBuilder,
     ProtoViews protoViews,
     int messageBytesMax,
-    ulong boot,
-    ClientCuts cuts,
-    CancellationToken leaving) : Proto.MembershipService.MembershipServiceBase, IAbility
+    ulong incarnationId,
+    SlowClientLog slowClients,
+    CancellationToken leaving) : Proto.MembershipService.MembershipServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of concurrent Multicast streams.</summary>
     public const int MulticastStreamsMax = 128;
@@ -37,33 +37,33 @@ internal sealed class MembershipApi(
     /// <summary>The maximum combined number of concurrent Subscribe and WatchViews streams.</summary>
     public const int WatchStreamsMax = 1024;
 
-    private readonly string _boot = ProtoViews.Boot(boot);
-    private readonly StreamGate _multicasts = new(MulticastStreamsMax, "messages are sent by");
-    private readonly StreamGate _watches = new(WatchStreamsMax, "views and messages are watched by");
+    private readonly string _incarnationId = ProtoViews.FormatIncarnationId(incarnationId);
+    private readonly StreamLimiter _multicasts = new(MulticastStreamsMax, "messages are sent by");
+    private readonly StreamLimiter _watches = new(WatchStreamsMax, "views and messages are watched by");
 
     /// <summary>Rejects new Multicast calls and completes when all open ones have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
-    public Task MulticastsEndAsync() => _multicasts.CloseAsync(ApiErrors.LeavingSentence);
+    public Task DrainMulticastsAsync() => _multicasts.CloseAsync(ApiErrors.LeavingMessage);
 
     /// <summary>Statistics about this service's streams, for telemetry.</summary>
-    public ClientsNow Clients => new(_multicasts.Count + _watches.Count, 0, _multicasts.Gone + _watches.Gone, _multicasts.Cut + _watches.Cut, cuts.Since);
+    public ClientStreamStats Clients => new(_multicasts.Count + _watches.Count, 0, _multicasts.ClosedCount + _watches.ClosedCount, _multicasts.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, slowClients.SinceLastDisconnect);
 
     /// <summary>The number of open Multicast calls.</summary>
     public int MulticastCount => _multicasts.Count;
 
-    void IAbility.Serve(IEndpointRouteBuilder services) => services.MapGrpcService(this);
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    Task IAbility.EndCallsAsync() => MulticastsEndAsync();
+    Task IDaemonModule.DrainCallsAsync() => DrainMulticastsAsync();
 
-    int IAbility.CallsLeft => MulticastCount;
+    int IDaemonModule.OpenCallCount => MulticastCount;
 
-    public override Task<Proto.GetStatusResponse> GetStatus(Proto.GetStatusRequest request, ServerCallContext context) => StatusAsync(context.CancellationToken).OrStopped();
+    public override Task<Proto.GetStatusResponse> GetStatus(Proto.GetStatusRequest request, ServerCallContext context) => BuildStatusAsync(context.CancellationToken).WithStoppedAsRpcError();
 
     /// <summary>Returns the current status of the cluster as this node sees it.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
-    public async Task<Proto.GetStatusResponse> StatusAsync(CancellationToken cancellationToken)
+    public async Task<Proto.GetStatusResponse> BuildStatusAsync(CancellationToken cancellationToken)
     {
-        var (ring, isFresh, problems, nextFailure) = await look(cancellationToken);
-        var response = report.Of(ring, isFresh, verdicts.Current, problems, host.Clock.Now, host.Clock.Absolute(host.Clock.Now));
+        var (ring, isFresh, problems, nextFailure) = await getStatusInputs(cancellationToken);
+        var response = statusBuilder.Build(ring, isFresh, quorumHistory.Current, problems, host.Clock.Now, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         response.NextFailure = nextFailure;
         response.Counters["watch_streams"] = _watches.Count;
         response.Counters["multicast_streams"] = _multicasts.Count;
@@ -75,9 +75,9 @@ internal sealed class MembershipApi(
     public override async Task WatchViews(Proto.WatchViewsRequest request, IServerStreamWriter<Proto.WatchViewsResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.Enter();
-        var after = Revisions.Resume(request.AfterRevision, request.Boot, _boot, views, "views");
-        await foreach (var view in Revisions.WatchAsync(after, views, "views", context.CancellationToken))
-            await responseStream.WriteAsync(new Proto.WatchViewsResponse { View = view is null ? null : protoViews.Of(view), Boot = _boot }, context.CancellationToken);
+        var after = RevisionWatch.GetStartRevision(request.AfterRevision, request.Boot, _incarnationId, views, "views");
+        await foreach (var view in RevisionWatch.WatchAsync(after, views, "views", context.CancellationToken))
+            await responseStream.WriteAsync(new Proto.WatchViewsResponse { View = view is null ? null : protoViews.ToProto(view), Boot = _incarnationId }, context.CancellationToken);
     }
 
     /// <summary>Handles the Subscribe RPC with pre-serialized responses (see <see cref="EventEncoder"/>).</summary>
@@ -86,16 +86,16 @@ internal sealed class MembershipApi(
         using var open = _watches.Enter();
         var cancellationToken = context.CancellationToken;
         var encoder = new EventEncoder(request.HeadersOnly);
-        var isAfterRestart = request.AfterPosition != 0 && request.Boot.Length > 0 && request.Boot != _boot;
-        var reader = isAfterRestart ? log.ReadFromNow() : Reader(request.AfterPosition, encoder);
-        using var paced = log.Pace.Add(reader);
+        var isAfterRestart = request.AfterPosition != 0 && request.Boot.Length > 0 && request.Boot != _incarnationId;
+        var reader = isAfterRestart ? log.ReadFromNow() : CreateReader(request.AfterPosition, encoder);
+        using var backpressureRegistration = log.Backpressure.Add(reader);
         var response = new EncodedResponse();
-        encoder.Boot(boot);
+        encoder.WriteIncarnationId(incarnationId);
         for (var isFirst = true; ; isFirst = false)
         {
-            var isTooSlow = !isAfterRestart && Fill(encoder, reader, request.ViewsOnly);
-            if (isTooSlow) cuts.Add(open, Caller.Of(context).Identity, "its subscription to the ring's messages", ClientCuts.Overtaken, "The client can skip the lost events and continue from the resume position that it was sent");
-            if (isAfterRestart || isTooSlow) encoder.Cut(reader.Position, host.Clock.Absolute(host.Clock.Now), isAfterRestart ? CutByRestart() : CutAt(log.OldestResumable()));
+            var isTooSlow = !isAfterRestart && FillResponse(encoder, reader, request.ViewsOnly);
+            if (isTooSlow) slowClients.RecordDisconnect(open, Caller.From(context).Identity, "its subscription to the ring's messages", SlowClientLog.OverrunReason, "The client can skip the lost events and continue from the resume position that it was sent");
+            if (isAfterRestart || isTooSlow) encoder.AddDisconnect(reader.Position, host.Clock.ToMonotonicNanoseconds(host.Clock.Now), isAfterRestart ? CreateRestartCut() : CreateOverrunCut(log.GetOldestResumablePosition()));
             if (isFirst || !encoder.IsEmpty)
             {
                 response.Bytes = encoder.Response;
@@ -136,11 +136,11 @@ internal sealed class MembershipApi(
         await submitting;
     }
 
-    private static Proto.Cut CutByRestart() =>
+    private static Proto.Cut CreateRestartCut() =>
         new() { Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view." };
 
-    private static Proto.Cut CutAt(long resume) =>
-        new() { Resume = (ulong)resume, Reason = $"{ClientCuts.Overtaken} Events after position {resume} are still available." };
+    private static Proto.Cut CreateOverrunCut(long resume) =>
+        new() { Resume = (ulong)resume, Reason = $"{SlowClientLog.OverrunReason} Events after position {resume} are still available." };
 
     private async Task SubmitAllAsync(IAsyncStreamReader<Proto.MulticastRequest> requests, ReceiptWindow window, CancellationToken cancellationToken)
     {
@@ -153,7 +153,7 @@ internal sealed class MembershipApi(
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
-            throw ApiErrors.Leaving(ApiErrors.LeavingSentence);   // The client gets this error after the receipts of all accepted messages.
+            throw ApiErrors.Leaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
         }
         finally
         {
@@ -170,12 +170,12 @@ internal sealed class MembershipApi(
             foreach (var payload in request.Payloads)
             {
                 if (window.IsFull) host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
-                var tag = await window.TakeAsync(cancellationToken);
-                if (payload.Length > messageBytesMax) window.Refuse(tag, receipts.TooLarge, host.Clock.Absolute(host.Clock.Now));
+                var tag = await window.ReserveAsync(cancellationToken);
+                if (payload.Length > messageBytesMax) window.Reject(tag, receipts.TooLargeText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
                 else
                 {
-                    await window.WaitForRoomAsync(host, tag, payload.Length, cancellationToken);
-                    if (!host.TryQueue(new Submission(payload.Memory, level, Slot: 0, window, tag))) await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
+                    await window.WaitForByteBudgetAsync(host, tag, payload.Length, cancellationToken);
+                    if (!host.TryEnqueueWithoutWake(new Submission(payload.Memory, level, Slot: 0, window, tag))) await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
                 }
             }
         }
@@ -193,21 +193,21 @@ internal sealed class MembershipApi(
         }
         catch (RingStoppedException stopped)
         {
-            window.Refuse(tag, stopped.Message, host.Clock.Absolute(host.Clock.Now));
+            window.Reject(tag, stopped.Message, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         }
         catch (OperationCanceledException)
         {
-            window.Refuse(tag, ReceiptTable.NotSent, host.Clock.Absolute(host.Clock.Now));
+            window.Reject(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
             throw;
         }
     }
 
-    private DeliveryReader Reader(ulong after, EventEncoder encoder)
+    private DeliveryReader CreateReader(ulong after, EventEncoder encoder)
     {
         if (after == 0)
         {
             var reader = log.ReadFromNow();
-            if (views.At(reader.Position) is { } current) encoder.View(reader.Position, current.Time, protoViews.Of(current));
+            if (views.FindAtPosition(reader.Position) is { } current) encoder.AddView(reader.Position, current.Time, protoViews.ToProto(current));
             return reader;
         }
         if (after > (ulong)log.LastPosition)
@@ -224,19 +224,19 @@ internal sealed class MembershipApi(
     }
 
     // Fills the next response. Returns true if the reader has fallen behind the retained events.
-    private bool Fill(EventEncoder encoder, DeliveryReader reader, bool viewsOnly)
+    private bool FillResponse(EventEncoder encoder, DeliveryReader reader, bool viewsOnly)
     {
         while (!encoder.IsFull)
         {
-            var found = reader.Next(out var record, out var payload);
-            if (found == ReadResult.Nothing) return false;
+            var found = reader.ReadNext(out var record, out var payload);
+            if (found == ReadResult.NoData) return false;
             if (found == ReadResult.Overwritten) return true;
             if (record.IsView)
             {
                 if (views.Find(record.Counter) is not { } view) return true;
-                encoder.View(record.Position, record.Time, protoViews.Of(view));
+                encoder.AddView(record.Position, record.Time, protoViews.ToProto(view));
             }
-            else if (!viewsOnly) encoder.Message(record, payload);
+            else if (!viewsOnly) encoder.AddDelivery(record, payload);
         }
         return false;
     }

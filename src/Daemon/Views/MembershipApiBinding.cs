@@ -16,14 +16,14 @@ internal static class MembershipApiBinding
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.SubscribeRequest, Proto.SubscribeResponse> subscribe)
-                Inner.AddMethod(Encoded(subscribe), service is null ? null : new ServerStreamingServerMethod<Proto.SubscribeRequest, EncodedResponse>(service.Subscribe));
+                Inner.AddMethod(WithEncodedResponses(subscribe), service is null ? null : new ServerStreamingServerMethod<Proto.SubscribeRequest, EncodedResponse>(service.Subscribe));
             else base.AddMethod(method, handler);
         }
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.MulticastRequest, Proto.MulticastResponse> multicast)
-                Inner.AddMethod(Encoded(multicast), service is null ? null : new DuplexStreamingServerMethod<Proto.MulticastRequest, EncodedResponse>(service.Multicast));
+                Inner.AddMethod(WithEncodedResponses(multicast), service is null ? null : new DuplexStreamingServerMethod<Proto.MulticastRequest, EncodedResponse>(service.Multicast));
             else base.AddMethod(method, handler);
         }
     }

@@ -13,9 +13,9 @@ namespace Membership.Daemon.Views;
 internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews protoViews, Func<Proto.WitnessState?>? witness = null)
 {
     /// <summary>Converts one quorum state to its protobuf message.</summary>
-    public Proto.Quorum Of(Verdict verdict)
+    public Proto.Quorum ToProto(QuorumHistoryEntry entry)
     {
-        var state = verdict.State;
+        var state = entry.State;
         var settings = configuration.Value.Quorum;
         var quorum = new Proto.Quorum
         {
@@ -23,24 +23,24 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
             Votes = state.Votes,
             VotesNeeded = state.Needed,
             VotesExpected = state.Expected,
-            Reason = Reason(state),
-            Mode = Mode(settings.Mode),
-            View = verdict.View is null ? null : protoViews.Of(verdict.View),
-            Members = { state.Members.Select(Member) },
+            Reason = FormatReason(state),
+            Mode = FormatMode(settings.Mode),
+            View = entry.View is null ? null : protoViews.ToProto(entry.View),
+            Members = { state.Members.Select(ToProtoMember) },
             Epoch = state.Epoch,
             Synchronizing = state.IsSynchronizing,
-            Revision = verdict.Revision,
-            TNs = verdict.Time,
+            Revision = entry.Revision,
+            TNs = entry.Time,
             Flags = { state.Flags },
-            Rules = state.RulesNumber,
-            RulesAwait = { state.RulesAwait.Select(static node => (uint)node.Value) },
+            Rules = state.ProtocolVersion,
+            RulesAwait = { state.NodesBlockingUpgrade.Select(static node => (uint)node.Value) },
         };
-        if (settings.Witness is { } device) quorum.Witness = Witness(device, state);
-        if (state.Lease is { } lease && lease.QuorateUntil != default) AddTimes(quorum, lease, verdict.Origin);
+        if (settings.Witness is { } witnessSettings) quorum.Witness = GetWitnessState(witnessSettings, state);
+        if (state.Lease is { } lease && lease.QuorateUntil != default) AddLeaseTimes(quorum, lease, entry.ClockOrigin);
         return quorum;
     }
 
-    private static void AddTimes(Proto.Quorum quorum, QuorumLease lease, long origin)
+    private static void AddLeaseTimes(Proto.Quorum quorum, QuorumLease lease, long origin)
     {
         var now = Stopwatch.GetTimestamp(); // MonotonicClock has verified that this is CLOCK_MONOTONIC.
         var until = origin + lease.QuorateUntil.Nanoseconds;
@@ -57,7 +57,7 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
     private const long NanosecondsPerMillisecond = 1_000_000;
 
     /// <summary>Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.</summary>
-    public string Reason(QuorumState state)
+    public string FormatReason(QuorumState state)
     {
         var reason = WithNames(state.Reason);
         return state.IsQuorate || !state.Flags.Any(static flag => flag is "no-record" or "waiting-for-all") ? reason
@@ -65,67 +65,67 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
     }
 
     /// <summary>Replaces node ids with names in a message from a protocol core. Also reduces it to one bounded line, because it may quote program output from any node.</summary>
-    public string WithNames(string sentence) => OneLine.Of(QuorumSentence.WithNames(sentence, configuration.NameOf), SentenceMax);
+    public string WithNames(string text) => OneLine.Sanitize(QuorumMessageText.WithNames(text, configuration.NameOf), TextLengthMax);
 
     /// <summary>The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.</summary>
-    private const int SentenceMax = 8000;
+    private const int TextLengthMax = 8000;
 
     /// <summary>True if this node is connected to the witness.</summary>
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
     /// <summary>Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if no witness is configured.</summary>
-    public string WitnessTrouble(QuorumState state)
+    public string DescribeWitnessProblem(QuorumState state)
     {
-        if (configuration.Value.Quorum.Witness is not { } settings || Witness(settings, state) is not { } shown || shown is { Connected: true, Granted: true }) return "";
-        var what = shown.Connected ? "grants no votes to this partition" : "does not respond to this node";
-        var why = shown.Reason.Length > 0 ? $" ({shown.Reason.TrimEnd('.')})" : "";
-        return $"the witness {shown.Address} {what}{why}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
+        if (configuration.Value.Quorum.Witness is not { } settings || GetWitnessState(settings, state) is not { } witnessState || witnessState is { Connected: true, Granted: true }) return "";
+        var problem = witnessState.Connected ? "grants no votes to this partition" : "does not respond to this node";
+        var detail = witnessState.Reason.Length > 0 ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
+        return $"the witness {witnessState.Address} {problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
 
     /// <summary>Describes the nodes that are too old to participate, or that keep the cluster on an older protocol version. Returns an empty string if the newest version is active or nothing is known yet.</summary>
-    public string UpgradeWaits(QuorumState state)
+    public string DescribePendingUpgrade(QuorumState state)
     {
         if (state.Outdated.Count > 0)
         {
-            var (run, have, them) = state.Outdated.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
-            return WithNames($"{QuorumSentence.Nodes([.. state.Outdated])} {run} an older version than the other nodes and {have} excluded from the cluster's decisions: upgrade {them}");
+            var (run, be, them) = state.Outdated.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
+            return WithNames($"{QuorumMessageText.FormatNodes([.. state.Outdated])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
         }
 
-        if (state.RulesAwait.Count == 0) return OldWitness(state);
-        var older = state.RulesAwait.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // The view is not null while nodes are awaited.
-        var away = state.RulesAwait.Except(older).ToList();
+        if (state.NodesBlockingUpgrade.Count == 0) return DescribeOutdatedWitness(state);
+        var older = state.NodesBlockingUpgrade.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // The view is not null while nodes are awaited.
+        var absent = state.NodesBlockingUpgrade.Except(older).ToList();
         string[] parts =
         [
-            .. older.Count > 0 ? [$"{QuorumSentence.Nodes(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}"] : Array.Empty<string>(),
-            .. away.Count > 0 ? [$"{QuorumSentence.Nodes(away)} {(away.Count == 1 ? "has" : "have")} to join the cluster once"] : Array.Empty<string>(),
+            .. older.Count > 0 ? [$"{QuorumMessageText.FormatNodes(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}"] : Array.Empty<string>(),
+            .. absent.Count > 0 ? [$"{QuorumMessageText.FormatNodes(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once"] : Array.Empty<string>(),
         ];
         return WithNames($"the cluster uses an older protocol version until every node supports the newer one; {string.Join(", and ", parts)}");
     }
 
-    private string OldWitness(QuorumState state) =>
-        configuration.Value.Quorum.Witness is { } settings && Witness(settings, state) is { Outdated: true } shown
-            ? $"the witness {shown.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, exclusive resources wait for every missing node"
+    private string DescribeOutdatedWitness(QuorumState state) =>
+        configuration.Value.Quorum.Witness is { } settings && GetWitnessState(settings, state) is { Outdated: true } witnessState
+            ? $"the witness {witnessState.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, exclusive resources wait for every missing node"
             : "";
 
-    private static string Mode(QuorumMode mode) => mode switch
+    private static string FormatMode(QuorumMode mode) => mode switch
     {
         QuorumMode.TwoNode => "two-node",
         QuorumMode.LastManStanding => "last-man-standing",
         _ => "majority",
     };
 
-    private Proto.QuorumMember Member(QuorumMember member) =>
+    private Proto.QuorumMember ToProtoMember(QuorumMember member) =>
         new() { Node = member.Node.Value, Name = configuration.NameOf(member.Node) ?? "", Votes = member.Votes, Present = member.IsPresent };
 
-    private Proto.WitnessState Witness(WitnessConfiguration settings, QuorumState state)
+    private Proto.WitnessState GetWitnessState(WitnessConfiguration settings, QuorumState state)
     {
-        var shown = witness?.Invoke() ?? new Proto.WitnessState
+        var witnessState = witness?.Invoke() ?? new Proto.WitnessState
         {
             Address = $"{settings.Host}:{settings.Port}",
             Algorithm = settings.Algorithm == WitnessAlgorithm.LastManStanding ? "lms" : "ffsplit",
             Votes = settings.Votes,
         };
-        shown.Granted = state.WitnessGranted;
-        return shown;
+        witnessState.Granted = state.WitnessGranted;
+        return witnessState;
     }
 }

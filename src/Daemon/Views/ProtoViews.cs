@@ -9,10 +9,10 @@ namespace Membership.Daemon.Views;
 internal sealed class ProtoViews(CurrentConfiguration configuration)
 {
     /// <summary>Formats an incarnation id as 16 hexadecimal digits.</summary>
-    public static string Boot(ulong boot) => boot.ToString("x16", CultureInfo.InvariantCulture);
+    public static string FormatIncarnationId(ulong incarnationId) => incarnationId.ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>Converts an installed view to its protobuf message.</summary>
-    public Proto.View Of(InstalledView installed)
+    public Proto.View ToProto(InstalledView installed)
     {
         var view = installed.View;
         return new Proto.View
@@ -20,15 +20,15 @@ internal sealed class ProtoViews(CurrentConfiguration configuration)
             Id = view.Id.ToString(),
             Transitional = view.Transitional,
             Number = view.Number,
-            Members = { view.Members.Select(Member) },
+            Members = { view.Members.Select(ToProtoMember) },
             Previous = view.Previous?.ToString() ?? "",
-            Joined = { view.Joined.Select(Member) },
-            Left = { view.Left.Select(Member) },
+            Joined = { view.Joined.Select(ToProtoMember) },
+            Left = { view.Left.Select(ToProtoMember) },
             TNs = installed.Time,
             Revision = installed.Revision,
         };
     }
 
-    private Proto.ViewMember Member(ViewMember member) =>
-        new() { Node = member.Node.Value, Name = configuration.NameOf(member.Node) ?? "", Boot = Boot(member.Boot) };
+    private Proto.ViewMember ToProtoMember(ViewMember member) =>
+        new() { Node = member.Node.Value, Name = configuration.NameOf(member.Node) ?? "", Boot = FormatIncarnationId(member.Incarnation) };
 }

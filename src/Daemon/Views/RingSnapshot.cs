@@ -15,17 +15,17 @@ internal sealed record RingSnapshot(
     TotemState State,
     View? View,
     QuorumState Quorum,
-    string ConfigurationWaits,
+    string PendingConfigurationReason,
     NodeSet Reachable,
     IReadOnlyList<PeerStatus> Peers,
-    IReadOnlyList<(NodeStanding Standing, Instant Since)> Standing,
-    IReadOnlyList<string> Absences,
-    IReadOnlyList<int> Groups,
+    IReadOnlyList<(NodeMembershipState NodeStates, Instant Since)> NodeStates,
+    IReadOnlyList<string> AbsenceReasons,
+    IReadOnlyList<int> GroupCounts,
     IReadOnlyDictionary<string, long> Counters,
     IReadOnlyDictionary<string, long> Dropped)
 {
     /// <summary>The nodes with an intact tripwire (an idle TCP connection), which shows that their host is still up.</summary>
-    public NodeSet Wired { get; init; }
+    public NodeSet ConnectedTripwires { get; init; }
 
     /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? SinceStall { get; init; }
@@ -35,27 +35,27 @@ internal sealed record RingSnapshot(
     /// <param name="states">The membership state of each node.</param>
     /// <param name="metrics">Provides the number of groups in which each node has members.</param>
     /// <param name="configuration">The configuration that is active on the ring thread.</param>
-    public static RingSnapshot Take(RingView ring, NodeStates states, RingMetrics metrics, ClusterConfiguration configuration) => new(
+    public static RingSnapshot Capture(RingQueryContext ring, NodeStateTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
         configuration,
         ring.Now,
         ring.Node.State,
         ring.Node.View,
         ring.Node.Quorum,
-        ring.Node.Configuration.Waits,
+        ring.Node.Configuration.WaitReason,
         ring.Node.Reachable,
         ring.Node.DescribePeers(ring.Now),
         [.. configuration.Nodes.Select(node => states[node.Id])],
-        [.. configuration.Nodes.Select(node => states.AbsenceOf(node.Id, ring.Now))],
-        [.. configuration.Nodes.Select(node => metrics.GroupsOf(node.Id))],
-        Count(ring),
-        EnumWords.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.Dropped(r.Reason)))
+        [.. configuration.Nodes.Select(node => states.GetAbsenceReason(node.Id, ring.Now))],
+        [.. configuration.Nodes.Select(node => metrics.CountGroupsOnNode(node.Id))],
+        CollectCounters(ring),
+        EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.Dropped(r.Reason)))
     {
-        Wired = ring.Tripwires & configuration.Table.All,
+        ConnectedTripwires = ring.Tripwires & configuration.Table.All,
         SinceStall = metrics.SinceStall(ring.Now),
     };
 
     // These counter names are documented in docs/operating/status.md and must not change.
-    private static Dictionary<string, long> Count(RingView ring)
+    private static Dictionary<string, long> CollectCounters(RingQueryContext ring)
     {
         var totem = ring.Node.Counters;
         var counters = new Dictionary<string, long>
@@ -79,7 +79,7 @@ internal sealed record RingSnapshot(
             ["queued_bytes"] = ring.Node.QueuedBytes,
             ["tripwires"] = ring.Tripwires.Count,
         };
-        foreach (var link in ring.Io)
+        foreach (var link in ring.LinkCounters)
         {
             var prefix = $"link_{char.ToLowerInvariant(link.Link.Name)}_";
             counters[prefix + "bound"] = link.IsBound ? 1 : 0;
@@ -87,7 +87,7 @@ internal sealed record RingSnapshot(
             counters[prefix + "bytes_received"] = link.BytesReceived;
             counters[prefix + "datagrams_sent"] = link.DatagramsSent;
             counters[prefix + "bytes_sent"] = link.BytesSent;
-            counters[prefix + "send_no_room"] = link.SendNoRoom;
+            counters[prefix + "send_no_room"] = link.SendBufferFull;
             counters[prefix + "send_too_long"] = link.SendTooLong;
             counters[prefix + "send_unreachable"] = link.SendUnreachable;
             counters[prefix + "send_other_error"] = link.SendOtherError;

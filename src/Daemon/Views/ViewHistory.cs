@@ -11,7 +11,7 @@ namespace Membership.Daemon.Views;
 internal sealed record InstalledView(View View, ulong Revision, long Position, long Time) : IRevisioned;
 
 /// <summary>The most recent views, indexed by revision. Written by the ring thread and readable on any thread.</summary>
-internal sealed class ViewHistory : History<InstalledView>
+internal sealed class ViewHistory : RevisionHistory<InstalledView>
 {
     private InstalledView? _lastRegular;
 
@@ -28,7 +28,7 @@ internal sealed class ViewHistory : History<InstalledView>
     }
 
     /// <summary>Returns the newest view at or before a position in the delivery log, or null if none is retained.</summary>
-    public InstalledView? At(long position)
+    public InstalledView? FindAtPosition(long position)
     {
         for (var revision = LastRevision; revision > 0 && revision >= OldestRevision; revision--)
         {

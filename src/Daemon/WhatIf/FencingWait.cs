@@ -13,44 +13,44 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
 {
     /// <summary>The time from a failure until the lost node's leases have certainly expired.</summary>
     public static TimeSpan LeaseExpiry(ClusterConfiguration configuration) =>
-        ReplicationOptions.ClearAfter(ReplicationOptions.LeaseOf(configuration.Timing.LinkDown));
+        ReplicationOptions.ExpiryWaitFor(ReplicationOptions.LeaseDurationFor(configuration.Timing.LinkDown));
 
     /// <summary>Estimates the wait for one simulated fencing operation.</summary>
     /// <param name="hasPower">True if the node is only partitioned, so that its devices cannot report it as off before it is fenced.</param>
-    public static FencingWait Of(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
+    public static FencingWait Estimate(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
     {
         var (name, expiry) = (configuration.NameOf(fencing.Node), LeaseExpiry(configuration));
         var reset = expiry + fencing.WatchdogWait;
         if (fencing.Executor is not { } executor)
         {
             var wait = reset.GetValueOrDefault(expiry);
-            return new(fencing.Resources, wait, wait, $"The cluster first waits {Duration(wait)} for the watchdog to reset {name}.");
+            return new(fencing.Resources, wait, wait, $"The cluster first waits {FormatSeconds(wait)} for the watchdog to reset {name}.");
         }
 
-        var offWithin = configuration.Find(fencing.Node)?.OffWithin ?? TimeSpan.Zero;
-        var turn = configuration.Fencing.Delay * fencing.Turn;
-        var shortest = hasPower ? Later(expiry, turn) : expiry;
-        var longest = Later(expiry + offWithin, turn) + offWithin;   // a status query, then the power-off
-        var by = configuration.NameOf(executor);
+        var offWithin = configuration.Find(fencing.Node)?.MaxFencingTime ?? TimeSpan.Zero;
+        var fencingDelay = configuration.Fencing.Delay * fencing.Turn;
+        var shortest = hasPower ? Max(expiry, fencingDelay) : expiry;
+        var longest = Max(expiry + offWithin, fencingDelay) + offWithin;   // a status query, then the power-off
+        var executorName = configuration.NameOf(executor);
         List<string> sentences =
         [
-            hasPower ? $"{name} must be fenced first: {by} powers it off."
-                : $"{name} must be fenced first: {by} powers it off, unless its fence devices already report it as off.",
-            $"Each request to the devices may take {Duration(offWithin)} (off_within).",
+            hasPower ? $"{name} must be fenced first: {executorName} powers it off."
+                : $"{name} must be fenced first: {executorName} powers it off, unless its fence devices already report it as off.",
+            $"Each request to the devices may take {FormatSeconds(offWithin)} (off_within).",
         ];
-        if (turn > TimeSpan.Zero) sentences.Add($"{by} waits {Duration(turn)} for its turn (fencing.delay).");
-        if (turn > TimeSpan.Zero && hasPower) sentences.Add($"If {name} can still reach the fence devices of {by}, it may fence {by} first.");
-        if (fencing.IsUntested) sentences.Add($"The devices have not been tested yet: run mbr fence test {name} on {by}.");
+        if (fencingDelay > TimeSpan.Zero) sentences.Add($"{executorName} waits {FormatSeconds(fencingDelay)} for its turn (fencing.delay).");
+        if (fencingDelay > TimeSpan.Zero && hasPower) sentences.Add($"If {name} can still reach the fence devices of {executorName}, it may fence {executorName} first.");
+        if (fencing.IsUntested) sentences.Add($"The devices have not been tested yet: run mbr fence test {name} on {executorName}.");
         if (reset is { } fallback)
         {
-            sentences.Add($"If no device responds, the cluster waits {Duration(fallback)} for the watchdog.");
+            sentences.Add($"If no device responds, the cluster waits {FormatSeconds(fallback)} for the watchdog.");
             (shortest, longest) = (shortest < fallback ? shortest : fallback, fallback);
         }
 
         return new(fencing.Resources, shortest, longest, string.Join(' ', sentences));
     }
 
-    private static string Duration(TimeSpan time) => FormattableString.Invariant($"{time.TotalSeconds:0.#}s");
+    private static string FormatSeconds(TimeSpan time) => FormattableString.Invariant($"{time.TotalSeconds:0.#}s");
 
-    private static TimeSpan Later(TimeSpan one, TimeSpan other) => one > other ? one : other;
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 }

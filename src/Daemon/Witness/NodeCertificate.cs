@@ -10,12 +10,12 @@ internal static class NodeCertificate
     public static string UriOf(string cluster, string node) => $"membership://{cluster}/node/{node}";
 
     /// <summary>Returns null if the certificate identifies this node. Otherwise returns an error with the actual and the required names.</summary>
-    public static string? WhyNot(X509Certificate2 certificate, string cluster, string node)
+    public static string? Validate(X509Certificate2 certificate, string cluster, string node)
     {
-        var wanted = UriOf(cluster, node);
+        var required = UriOf(cluster, node);
         var names = CertificateNames.Of(certificate);
-        if (names.Contains(wanted, StringComparer.Ordinal)) return null;
-        var said = names.Count == 0 ? "contains no names" : $"is for {Text.Printable.Text(string.Join(", ", names), 200)}";
-        return $"the certificate {said}; node {node} of cluster {cluster} needs a certificate with the subject alternative name URI:{wanted}";
+        if (names.Contains(required, StringComparer.Ordinal)) return null;
+        var actual = names.Count == 0 ? "contains no names" : $"is for {Text.Printable.Escape(string.Join(", ", names), 200)}";
+        return $"the certificate {actual}; node {node} of cluster {cluster} needs a certificate with the subject alternative name URI:{required}";
     }
 }

@@ -9,10 +9,10 @@ internal static partial class WitnessLog
     public static partial void Ready(ILogger logger, string version, string address, string clusters, string directory);
 
     [LoggerMessage(EventId = 2101, Level = LogLevel.Information, Message = "cluster {Cluster}: node {Node} ({NodeId}) started a session, algorithm {Algorithm}")]
-    public static partial void SessionBegins(ILogger logger, string cluster, string node, int nodeId, string algorithm);
+    public static partial void SessionStarted(ILogger logger, string cluster, string node, int nodeId, string algorithm);
 
     [LoggerMessage(EventId = 2102, Level = LogLevel.Information, Message = "cluster {Cluster}: the session of node {Node} ended: {Why}. Any grant stays valid until its lease expires")]
-    public static partial void SessionEnds(ILogger logger, string cluster, string node, string why);
+    public static partial void SessionEnded(ILogger logger, string cluster, string node, string why);
 
     [LoggerMessage(EventId = 2103, Level = LogLevel.Information, Message = "cluster {Cluster}: grant {Epoch} for ring {Ring}: {Reason}")]
     public static partial void Granted(ILogger logger, string cluster, ulong epoch, string ring, string reason);
@@ -24,7 +24,7 @@ internal static partial class WitnessLog
     public static partial void Refused(ILogger logger, string remote, string why);
 
     [LoggerMessage(EventId = 2106, Level = LogLevel.Information, Message = "{Signal}: the witness is stopping; its grants stay valid until their leases expire")]
-    public static partial void Stops(ILogger logger, string signal);
+    public static partial void Stopping(ILogger logger, string signal);
 
     [LoggerMessage(EventId = 2107, Level = LogLevel.Critical, Message = "the witness is stopping with exit code {Code}: {Why}")]
     public static partial void Failed(ILogger logger, int code, string why);
@@ -36,7 +36,7 @@ internal static partial class WitnessLog
     public static partial void CertificatesReloaded(ILogger logger, string expiresAt);
 
     [LoggerMessage(EventId = 2110, Level = LogLevel.Warning, Message = "{Lost} rejections were not logged, because there were more than {Max} per second; find out which host is connecting")]
-    public static partial void LeftOut(ILogger logger, long lost, int max);
+    public static partial void RejectionsSuppressed(ILogger logger, long lost, int max);
 
     [LoggerMessage(EventId = 2111, Level = LogLevel.Warning, Message = "cannot notify the service manager that the witness is ready: {Why}")]
     public static partial void NotifyFailed(ILogger logger, string why);
@@ -49,15 +49,15 @@ internal static partial class WitnessLog
     public static partial void Unreachable(ILogger logger, string address, string why, long restMs, long retryMs);
 
     [LoggerMessage(EventId = 2122, Level = LogLevel.Information, Message = "witness {Address}: ring {Ring}: {Verdict}: {Reason}")]
-    public static partial void Answered(ILogger logger, string address, string ring, string verdict, string reason);
+    public static partial void ResponseReceived(ILogger logger, string address, string ring, string verdict, string reason);
 
     [LoggerMessage(EventId = 2123, Level = LogLevel.Warning, Message =
         "witness {Address}: the grant for ring {Ring} expired without renewal, so the witness's votes no longer count. Check that the witness is running and reachable")]
-    public static partial void LeaseEnded(ILogger logger, string address, string ring);
+    public static partial void LeaseExpired(ILogger logger, string address, string ring);
 
     [LoggerMessage(EventId = 2124, Level = LogLevel.Warning, Message = "heuristics: {Command} {Outcome}; this lowers the score of this node's partition at the witness")]
     public static partial void HeuristicFailed(ILogger logger, string command, string outcome);
 
     [LoggerMessage(EventId = 2125, Level = LogLevel.Information, Message = "heuristics: all commands succeeded")]
-    public static partial void HeuristicsPass(ILogger logger);
+    public static partial void HeuristicsPassed(ILogger logger);
 }

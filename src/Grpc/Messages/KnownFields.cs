@@ -14,14 +14,14 @@ public static class KnownFields
         where TResponse : class
     {
         ArgumentNullException.ThrowIfNull(method);
-        return new Method<TRequest, TResponse>(method.Type, method.ServiceName, method.Name, Only(method.RequestMarshaller), method.ResponseMarshaller);
+        return new Method<TRequest, TResponse>(method.Type, method.ServiceName, method.Name, DiscardUnknownFields(method.RequestMarshaller), method.ResponseMarshaller);
     }
 
-    private static Marshaller<T> Only<T>(Marshaller<T> marshaller)
+    private static Marshaller<T> DiscardUnknownFields<T>(Marshaller<T> marshaller)
         where T : class
     {
         if (!typeof(IMessage).IsAssignableFrom(typeof(T))) return marshaller;   // raw bytes, or a type with a custom parser
-        var parser = ParserOf((IMessage)marshaller.ContextualDeserializer(new Nothing()));
+        var parser = ParserOf((IMessage)marshaller.ContextualDeserializer(new EmptyPayload()));
         return Marshallers.Create(marshaller.ContextualSerializer, context => (T)parser.ParseFrom(context.PayloadAsReadOnlySequence()));
     }
 
@@ -33,7 +33,7 @@ public static class KnownFields
     }
 
     /// <summary>An empty payload, used to obtain an instance of a message type.</summary>
-    private sealed class Nothing : DeserializationContext
+    private sealed class EmptyPayload : DeserializationContext
     {
         public override int PayloadLength => 0;
 

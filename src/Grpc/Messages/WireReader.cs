@@ -13,7 +13,7 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     private const uint Fixed32 = 5;
 
     private readonly ReadOnlySpan<byte> _message = message;
-    private int _at;
+    private int _position;
     private uint _tag;
     private ulong _value;   // the value of a varint field, or the length of a length-delimited field
 
@@ -24,16 +24,16 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     public readonly ulong Number => _value;
 
     /// <summary>True if the current field is a varint. <see cref="Number"/> then holds its value.</summary>
-    public readonly bool IsNumber => Kind(_tag) == Numeric;
+    public readonly bool IsNumber => GetWireType(_tag) == Numeric;
 
     /// <summary>True if the current field is length-delimited (a string, bytes or a message). <see cref="Bytes"/> then holds its value.</summary>
-    public readonly bool IsBytes => Kind(_tag) == LengthDelimited;
+    public readonly bool IsBytes => GetWireType(_tag) == LengthDelimited;
 
     /// <summary>The number of bytes of the message that have not been read yet.</summary>
-    public readonly int Left => _message.Length - _at;
+    public readonly int Left => _message.Length - _position;
 
     /// <summary>The value of the current field if it is a string, bytes or a message.</summary>
-    public readonly ReadOnlySpan<byte> Bytes => IsBytes ? _message.Slice(_at - (int)_value, (int)_value) : default;
+    public readonly ReadOnlySpan<byte> Bytes => IsBytes ? _message.Slice(_position - (int)_value, (int)_value) : default;
 
     /// <summary>Advances to the next field. Returns false at the end of the message.</summary>
     /// <remarks>This method is inlined so that the position stays in a register, which halves the time for a message with many small fields. Rare cases and errors are handled in separate methods.</remarks>
@@ -41,58 +41,58 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next()
     {
-        var at = _at;
+        var at = _position;
         if (at == _message.Length) return false;
         uint tag = _message[at++];
         if (tag >= 0x80)
         {
-            tag = LongTag(_message[(at - 1)..], out var length);
+            tag = ReadMultiByteTag(_message[(at - 1)..], out var length);
             at += length - 1;
         }
         var valueAt = at;
-        if (tag < 1 << 3 || (uint)at >= (uint)_message.Length) throw NoField(tag);
+        if (tag < 1 << 3 || (uint)at >= (uint)_message.Length) throw InvalidTagError(tag);
         ulong value = _message[at++];
-        if (value >= 0x80 && (Kind(tag) is Numeric or LengthDelimited))
+        if (value >= 0x80 && (GetWireType(tag) is Numeric or LengthDelimited))
         {
             value = Varint.Read(_message[valueAt..], out var length);
-            if (length == 0) throw NoEnd();
+            if (length == 0) throw UnterminatedVarintError();
             at += length - 1;
         }
-        if (Kind(tag) == LengthDelimited)
+        if (GetWireType(tag) == LengthDelimited)
         {
-            if (value > (ulong)(_message.Length - at)) throw TooShort(value, _message.Length - at);
+            if (value > (ulong)(_message.Length - at)) throw TruncatedFieldError(value, _message.Length - at);
             at += (int)value;
         }
-        else if (Kind(tag) != Numeric) at = valueAt + FixedBytes(tag, _message.Length - valueAt);
-        (_at, _tag, _value) = (at, tag, value);
+        else if (GetWireType(tag) != Numeric) at = valueAt + GetFixedLength(tag, _message.Length - valueAt);
+        (_position, _tag, _value) = (at, tag, value);
         return true;
     }
 
-    private static uint Kind(uint tag) => tag & 7;
+    private static uint GetWireType(uint tag) => tag & 7;
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static uint LongTag(ReadOnlySpan<byte> message, out int length)
+    private static uint ReadMultiByteTag(ReadOnlySpan<byte> message, out int length)
     {
         var tag = Varint.Read(message, out length);
-        if (length == 0) throw NoEnd();
-        return tag <= uint.MaxValue ? (uint)tag : throw NoField(tag);
+        if (length == 0) throw UnterminatedVarintError();
+        return tag <= uint.MaxValue ? (uint)tag : throw InvalidTagError(tag);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static int FixedBytes(uint tag, int left)
+    private static int GetFixedLength(uint tag, int left)
     {
-        var length = Kind(tag) switch
+        var length = GetWireType(tag) switch
         {
             Fixed64 => sizeof(ulong),
             Fixed32 => sizeof(uint),
-            _ => throw new InvalidDataException($"a field has the unsupported wire type {Kind(tag)}"),
+            _ => throw new InvalidDataException($"a field has the unsupported wire type {GetWireType(tag)}"),
         };
-        return length <= left ? length : throw TooShort((ulong)length, left);
+        return length <= left ? length : throw TruncatedFieldError((ulong)length, left);
     }
 
-    private static InvalidDataException NoField(ulong tag) => new($"tag {tag} is invalid or is not followed by a value");
+    private static InvalidDataException InvalidTagError(ulong tag) => new($"tag {tag} is invalid or is not followed by a value");
 
-    private static InvalidDataException NoEnd() => new("a varint is truncated or too long");
+    private static InvalidDataException UnterminatedVarintError() => new("a varint is truncated or too long");
 
-    private static InvalidDataException TooShort(ulong length, int left) => new($"a field has a length of {length} bytes, but only {left} remain");
+    private static InvalidDataException TruncatedFieldError(ulong length, int left) => new($"a field has a length of {length} bytes, but only {left} remain");
 }

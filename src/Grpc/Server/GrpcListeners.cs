@@ -29,7 +29,7 @@ public static class GrpcListeners
     private const int HeaderCountMax = 4096;
 
     /// <summary>The timeout for receiving a request's headers. The connection is closed when it expires.</summary>
-    private static readonly TimeSpan HeadersMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestHeadersTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Sets Kestrel's limits for gRPC, where idle and unbounded streams are normal.</summary>
     public static void ConfigureForGrpc(this KestrelServerOptions kestrel)
@@ -42,7 +42,7 @@ public static class GrpcListeners
         kestrel.Limits.MaxRequestHeadersTotalSize = HeaderBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = HeaderCountMax;
         kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;   // a larger field closes the connection, with all other calls on it
-        kestrel.Limits.RequestHeadersTimeout = HeadersMax;
+        kestrel.Limits.RequestHeadersTimeout = RequestHeadersTimeout;
         kestrel.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
         kestrel.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         kestrel.Limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
@@ -51,7 +51,7 @@ public static class GrpcListeners
     /// <summary>Listens for HTTP/2 on a Unix socket and records the peer credentials of each connection. The socket's file mode is set before any client can connect.</summary>
     public static void ListenGrpcUnix(this KestrelServerOptions kestrel, string path, ConnectionLimits limits, Action<string, string>? refused)
     {
-        var gate = new ConnectionGate(limits);
+        var gate = new ConnectionLimiter(limits);
         kestrel.ListenUnixSocket(path, listen =>
         {
             listen.Protocols = HttpProtocols.Http2;
@@ -63,8 +63,8 @@ public static class GrpcListeners
                     connection.Features.Set(new UnixPeerFeature(peer, UnixPeer.GroupsOf(socket)));
                     source = string.Create(CultureInfo.InvariantCulture, $"user {peer.UserId}");
                 }
-                using var entered = gate.TryEnter(source, out var why);
-                if (entered is null) refused?.Invoke(source, why);
+                using var slot = gate.TryEnter(source, out var why);
+                if (slot is null) refused?.Invoke(source, why);
                 else await next(connection).ConfigureAwait(false);
             });
         });

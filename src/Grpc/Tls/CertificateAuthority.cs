@@ -29,12 +29,12 @@ public static class CertificateAuthority
     public static IssuedCertificate Create(string name, DateTimeOffset now, TimeSpan lifetime)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(Subject(name), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(BuildSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         using var certificate = request.CreateSelfSigned(now - ClockSkew, now + lifetime);
-        return Pem(certificate, key);
+        return ExportPem(certificate, key);
     }
 
     /// <summary>Generates a key and issues a certificate for it, signed by the CA. The certificate expires no later than the CA.</summary>
@@ -50,7 +50,7 @@ public static class CertificateAuthority
         ArgumentNullException.ThrowIfNull(authority);
         ArgumentNullException.ThrowIfNull(alternatives);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(Subject(name), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(BuildSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         var purposes = new OidCollection { new Oid(TlsIdentity.ClientAuthentication) };
@@ -58,12 +58,12 @@ public static class CertificateAuthority
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        if (Alternatives(alternatives) is { } names) request.CertificateExtensions.Add(names);
+        if (BuildAlternativeNames(alternatives) is { } names) request.CertificateExtensions.Add(names);
 
         var begin = Later(now - ClockSkew, authority.NotBefore);
         var end = now + lifetime < authority.NotAfter ? now + lifetime : new DateTimeOffset(authority.NotAfter);
-        using var certificate = request.Create(authority, begin, end, Serial());
-        return Pem(certificate, key);
+        using var certificate = request.Create(authority, begin, end, GenerateSerialNumber());
+        return ExportPem(certificate, key);
     }
 
     /// <summary>Returns true if <see cref="Issue"/> accepts the text as a subject alternative name: an IP address, a URI with a scheme, or a DNS name.</summary>
@@ -72,7 +72,7 @@ public static class CertificateAuthority
 
     private static bool IsUri(string text) => text.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(text, UriKind.Absolute, out _) && text.All(char.IsAscii);
 
-    private static X509Extension? Alternatives(IEnumerable<string> names)
+    private static X509Extension? BuildAlternativeNames(IEnumerable<string> names)
     {
         var builder = new SubjectAlternativeNameBuilder();
         var any = false;
@@ -86,7 +86,7 @@ public static class CertificateAuthority
         return any ? builder.Build() : null;
     }
 
-    private static X500DistinguishedName Subject(string name)
+    private static X500DistinguishedName BuildSubject(string name)
     {
         var subject = new X500DistinguishedNameBuilder();
         subject.AddCommonName(name);
@@ -94,7 +94,7 @@ public static class CertificateAuthority
     }
 
     // RFC 5280, 4.1.2.2: a serial number is positive and at most 20 bytes long. It is random so that it cannot be predicted.
-    private static byte[] Serial()
+    private static byte[] GenerateSerialNumber()
     {
         var serial = RandomNumberGenerator.GetBytes(SerialBytes);
         serial[0] = (byte)(serial[0] & 0x7f | 0x40);
@@ -103,6 +103,6 @@ public static class CertificateAuthority
 
     private static DateTimeOffset Later(DateTimeOffset a, DateTime b) => a > b ? a : new DateTimeOffset(b);
 
-    private static IssuedCertificate Pem(X509Certificate2 certificate, ECDsa key) => new(
+    private static IssuedCertificate ExportPem(X509Certificate2 certificate, ECDsa key) => new(
         certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n", certificate.NotAfter.ToUniversalTime(), certificate.SerialNumber.ToLower(CultureInfo.InvariantCulture));
 }

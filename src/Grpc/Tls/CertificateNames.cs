@@ -9,8 +9,8 @@ namespace Membership.Grpc.Tls;
 public static class CertificateNames
 {
     // RFC 5280, 4.2.1.6 (GeneralName): dNSName [2], uniformResourceIdentifier [6].
-    private const string AlternativeNames = "2.5.29.17";
-    private const string CommonName = "2.5.4.3";
+    private const string SubjectAlternativeNameOid = "2.5.29.17";
+    private const string CommonNameOid = "2.5.4.3";
     private static readonly Asn1Tag Dns = new(TagClass.ContextSpecific, 2);
     private static readonly Asn1Tag Uri = new(TagClass.ContextSpecific, 6);
 
@@ -18,20 +18,20 @@ public static class CertificateNames
     public static IReadOnlyList<string> Of(X509Certificate2 certificate)
     {
         ArgumentNullException.ThrowIfNull(certificate);
-        var names = Alternatives(certificate);
+        var names = ReadAlternativeNames(certificate);
         if (names.Count > 0) return names;
         foreach (var part in certificate.SubjectName.EnumerateRelativeDistinguishedNames())
         {
-            if (!part.HasMultipleElements && part.GetSingleElementType().Value == CommonName && part.GetSingleElementValue() is { Length: > 0 } name) return [name];
+            if (!part.HasMultipleElements && part.GetSingleElementType().Value == CommonNameOid && part.GetSingleElementValue() is { Length: > 0 } name) return [name];
         }
         return [];
     }
 
-    private static List<string> Alternatives(X509Certificate2 certificate)
+    private static List<string> ReadAlternativeNames(X509Certificate2 certificate)
     {
         List<string> uris = [];
         List<string> hosts = [];
-        if (certificate.Extensions.FirstOrDefault(extension => extension.Oid?.Value == AlternativeNames) is not { } found) return uris;
+        if (certificate.Extensions.FirstOrDefault(extension => extension.Oid?.Value == SubjectAlternativeNameOid) is not { } found) return uris;
         try
         {
             var names = new AsnReader(found.RawData, AsnEncodingRules.DER).ReadSequence();
@@ -43,7 +43,7 @@ public static class CertificateNames
                 else names.ReadEncodedValue();
             }
         }
-        catch (Exception garbled) when (garbled is AsnContentException or CryptographicException)
+        catch (Exception malformed) when (malformed is AsnContentException or CryptographicException)
         {
             return [];   // return no names rather than names from a partly parsed extension
         }

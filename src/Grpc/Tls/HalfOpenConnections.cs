@@ -11,18 +11,18 @@ public static class HalfOpenConnections
     // tcp(7)
     private const int IpProtoTcp = 6;
     private const int TcpUserTimeout = 18;
-    private const int ProbeAfterSeconds = 2;
-    private const int ProbeEachSeconds = 1;
-    private const int Probes = 3;
+    private const int KeepAliveIdleSeconds = 2;
+    private const int KeepAliveIntervalSeconds = 1;
+    private const int KeepAliveProbeCount = 3;
 
     /// <summary>Enables keep-alive probes after 2 s of idle time, and sets TCP_USER_TIMEOUT, which limits how long probes and data may stay unacknowledged.</summary>
     public static void Cut(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, ProbeAfterSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeEachSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveIdleSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbeCount);
         if (OperatingSystem.IsLinux()) socket.SetRawSocketOption(IpProtoTcp, TcpUserTimeout, BitConverter.GetBytes((int)CutAfter.TotalMilliseconds));
     }
 }

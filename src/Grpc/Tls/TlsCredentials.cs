@@ -34,7 +34,7 @@ public sealed class TlsCredentials
     public static TlsCredentials Load(TlsFiles files)
     {
         ArgumentNullException.ThrowIfNull(files);
-        var stamps = StampsOf(files);   // taken before reading, so that a concurrent change triggers a reload
+        var stamps = ReadStamps(files);   // taken before reading, so that a concurrent change triggers a reload
         return new TlsCredentials(files, stamps, TlsIdentity.Load(files));
     }
 
@@ -46,7 +46,7 @@ public sealed class TlsCredentials
         TlsIdentity current;
         lock (_gate)
         {
-            var stamps = StampsOf(_files);
+            var stamps = ReadStamps(_files);
             if (!stamps.AsSpan().SequenceEqual(_stamps))
             {
                 _stamps = stamps;
@@ -54,9 +54,9 @@ public sealed class TlsCredentials
                 {
                     changed = _current = TlsIdentity.Load(_files);
                 }
-                catch (TlsFileException unusable)
+                catch (TlsFileException error)
                 {
-                    refused = unusable;
+                    refused = error;
                 }
             }
             current = _current;
@@ -66,19 +66,19 @@ public sealed class TlsCredentials
         return current;
     }
 
-    private static FileStamp[] StampsOf(TlsFiles files) => [.. files.All.Select(FileStamp.Of)];
+    private static FileStamp[] ReadStamps(TlsFiles files) => [.. files.All.Select(FileStamp.Read)];
 
-    private readonly record struct FileStamp(long Length, DateTime Written)
+    private readonly record struct FileStamp(long Length, DateTime LastWriteTime)
     {
         /// <summary>Returns the size and modification time of the file. The file is opened so that a symbolic link is followed, because the link's own time does not change with its target.</summary>
-        public static FileStamp Of(string path)
+        public static FileStamp Read(string path)
         {
             try
             {
                 using var file = File.OpenHandle(path);
                 return new(RandomAccess.GetLength(file), File.GetLastWriteTimeUtc(file));
             }
-            catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {
                 return default;
             }

@@ -38,17 +38,17 @@ public sealed class TlsIdentity
         if (!authorities.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData)))
             throw new TlsFileException(files.Authorities, $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
-        CheckMode(files.Key);
+        CheckKeyFileMode(files.Key);
         var key = Read(files.Key);
         try
         {
-            var own = X509Certificate2.CreateFromPem(Read(files.Certificate), key);
+            var certificate = X509Certificate2.CreateFromPem(Read(files.Certificate), key);
             chain.RemoveAt(0);   // the first certificate in the file is the local one; the rest are intermediates
-            return new TlsIdentity(own, chain, authorities);
+            return new TlsIdentity(certificate, chain, authorities);
         }
-        catch (Exception unusable) when (unusable is CryptographicException or ArgumentException)
+        catch (Exception error) when (error is CryptographicException or ArgumentException)
         {
-            throw new TlsFileException(files.Key, $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {unusable.Message} Use a matching certificate and key.", unusable);
+            throw new TlsFileException(files.Key, $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {error.Message} Use a matching certificate and key.", error);
         }
     }
 
@@ -60,7 +60,7 @@ public sealed class TlsIdentity
         ClientCertificateRequired = true,
         EnabledSslProtocols = SslProtocols.Tls13,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        CertificateChainPolicy = Policy(),
+        CertificateChainPolicy = CreateChainPolicy(),
         AllowTlsResume = false,
         AllowRenegotiation = false,
         EncryptionPolicy = EncryptionPolicy.RequireEncryption,
@@ -75,7 +75,7 @@ public sealed class TlsIdentity
         ClientCertificateContext = _context,
         EnabledSslProtocols = SslProtocols.Tls13,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-        CertificateChainPolicy = Policy(),
+        CertificateChainPolicy = CreateChainPolicy(),
         AllowTlsResume = false,
         AllowRenegotiation = false,
         EncryptionPolicy = EncryptionPolicy.RequireEncryption,
@@ -91,7 +91,7 @@ public sealed class TlsIdentity
     public bool Vouches(X509Certificate2 client, X509Certificate2Collection? between)
     {
         ArgumentNullException.ThrowIfNull(client);
-        using var chain = new X509Chain { ChainPolicy = Policy() };
+        using var chain = new X509Chain { ChainPolicy = CreateChainPolicy() };
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ClientAuthentication));
         if (between is not null) chain.ChainPolicy.ExtraStore.AddRange(between);
         return chain.Build(client);
@@ -104,7 +104,7 @@ public sealed class TlsIdentity
     public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
     // SslStream adds the purpose (server or client authentication) to the policy by itself.
-    private X509ChainPolicy Policy()
+    private X509ChainPolicy CreateChainPolicy()
     {
         var policy = new X509ChainPolicy
         {
@@ -123,9 +123,9 @@ public sealed class TlsIdentity
         {
             certificates.ImportFromPem(Read(file));
         }
-        catch (CryptographicException unusable)
+        catch (CryptographicException error)
         {
-            throw new TlsFileException(file, $"{file}: contains an invalid certificate: {unusable.Message} Use a PEM file.", unusable);
+            throw new TlsFileException(file, $"{file}: contains an invalid certificate: {error.Message} Use a PEM file.", error);
         }
         if (certificates.Count == 0)
             throw new TlsFileException(file, $"{file}: contains no PEM certificate (a block that begins with -----BEGIN CERTIFICATE-----). Use a PEM certificate file.");
@@ -150,7 +150,7 @@ public sealed class TlsIdentity
         }
     }
 
-    private static void CheckMode(string key)
+    private static void CheckKeyFileMode(string key)
     {
         const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
         if (OperatingSystem.IsWindows() || !System.IO.File.Exists(key)) return;

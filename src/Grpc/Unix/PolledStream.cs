@@ -11,18 +11,18 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
 {
     private readonly Socket _socket;
     private readonly NetworkStream _inner;
-    private readonly SemaphoreSlim _asked = new(0);
+    private readonly SemaphoreSlim _readRequested = new(0);
     private readonly Thread _thread;
     private ManualResetValueTaskSourceCore<int> _read;
     private Memory<byte> _buffer;
-    private volatile bool _isAsked;
+    private volatile bool _isReadRequested;
     private volatile bool _isDisposed;
 
     public PolledStream(Socket socket)
     {
         _socket = socket;
         _inner = new NetworkStream(socket, ownsSocket: true);
-        _thread = new Thread(ReadAll) { IsBackground = true, Name = "membership read" };
+        _thread = new Thread(RunReadLoop) { IsBackground = true, Name = "membership read" };
         _thread.Start();
     }
 
@@ -46,8 +46,8 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _read.Reset();
         _buffer = buffer;
-        _isAsked = true;
-        if (Thread.CurrentThread != _thread) _asked.Release();
+        _isReadRequested = true;
+        if (Thread.CurrentThread != _thread) _readRequested.Release();
         return new ValueTask<int>(this, _read.Version);
     }
 
@@ -78,21 +78,21 @@ internal sealed class PolledStream : Stream, IValueTaskSource<int>
         {
             _isDisposed = true;
             _inner.Dispose();   // also interrupts the reader thread's wait for data
-            _asked.Release();
+            _readRequested.Release();
         }
         base.Dispose(disposing);
     }
 
-    private void ReadAll()
+    private void RunReadLoop()
     {
         while (true)
         {
-            while (!_isAsked)
+            while (!_isReadRequested)
             {
                 if (_isDisposed) return;
-                _asked.Wait();
+                _readRequested.Wait();
             }
-            _isAsked = false;
+            _isReadRequested = false;
             ReadOnce();
         }
     }

@@ -17,7 +17,7 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
 
     // limits.h: NGROUPS_MAX of Linux.
     private const int GroupsMax = 65536;
-    private const int GroupsUsual = 64;
+    private const int InitialGroupCapacity = 64;
 
     /// <summary>The user id that the kernel reports for an unconnected socket. A process id of 0 cannot serve as this test, because a peer in another PID namespace, such as a container, also has it.</summary>
     private const uint NoUser = uint.MaxValue;
@@ -45,19 +45,19 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
     {
         ArgumentNullException.ThrowIfNull(socket);
         if (socket.AddressFamily != AddressFamily.Unix) return [];
-        return TryGroupsOf(socket, GroupsUsual) ?? TryGroupsOf(socket, GroupsMax) ?? [];
+        return TryReadGroups(socket, InitialGroupCapacity) ?? TryReadGroups(socket, GroupsMax) ?? [];
     }
 
     // Returns null if the peer has more groups than fit in the buffer (ERANGE).
-    private static uint[]? TryGroupsOf(Socket socket, int room)
+    private static uint[]? TryReadGroups(Socket socket, int capacity)
     {
-        var bytes = new byte[room * sizeof(uint)];
+        var bytes = new byte[capacity * sizeof(uint)];
         try
         {
             int length = socket.GetRawSocketOption(SolSocket, SoPeerGroups, bytes);
             return MemoryMarshal.Cast<byte, uint>(bytes.AsSpan(0, length)).ToArray();
         }
-        catch (SocketException) when (room < GroupsMax)
+        catch (SocketException) when (capacity < GroupsMax)
         {
             return null;
         }

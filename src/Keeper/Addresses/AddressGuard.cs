@@ -4,10 +4,10 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>An nftables guard that lets virtual IPs pass traffic only while the lease is valid. One guard covers all addresses started during the same uninterrupted lease. It closes permanently when that lease expires.</summary>
-/// <remarks>Only the <see cref="AddressGuards"/> thread modifies a guard. Any thread may read the remaining lease or signal its expiry.</remarks>
+/// <remarks>Only the <see cref="AddressGuardWorker"/> thread modifies a guard. Any thread may read the remaining lease or signal its expiry.</remarks>
 /// <param name="name">The name of the guard's nftables tables.</param>
-/// <param name="breaks">The lease expiry count that identifies the lease this guard belongs to.</param>
-internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
+/// <param name="leaseExpiryCount">The lease expiry count that identifies the lease this guard belongs to.</param>
+internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpiryCount)
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
     private const int NamesMax = 3;
@@ -19,40 +19,40 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
     private const long LimitedMax = LeasePage.Unlimited / NanosecondsPerMillisecond / 2;
 
     /// <summary>The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.</summary>
-    private readonly Dictionary<IPAddress, int> _wanted = [];
-    private readonly TaskCompletionSource<string> _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Dictionary<IPAddress, int> _referenceCounts = [];
+    private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<GuardTable> _tables = [];   // The tables installed in the kernel.
-    private IReadOnlyList<FoundTable> _seen = [];     // The installed tables as the kernel lists them, with their handles.
+    private IReadOnlyList<ListedTable> _listedTables = [];     // The installed tables as the kernel lists them, with their handles.
     private HashSet<IPAddress> _guarded = [];         // The addresses in the installed tables.
     private bool _isChanged;                          // The installed addresses may differ from the requested ones.
     private bool _isOpen;
-    private volatile bool _letGo;
+    private volatile bool _isExpired;
 
     /// <summary>The milliseconds for which the guarded addresses may still pass traffic on this node, or 0 if the lease has expired.</summary>
-    public long RestMilliseconds
+    public long RemainingMilliseconds
     {
         get
         {
             // Read the deadline before the expiry count: the writer increments the count before it stores the new deadline.
-            var rest = (lease.Read() - LeasePage.Now) / NanosecondsPerMillisecond;
-            return _letGo || lease.Breaks != breaks ? 0 : Math.Max(rest, 0);
+            var remaining = (lease.Read() - LeasePage.Now) / NanosecondsPerMillisecond;
+            return _isExpired || lease.ExpiryCount != leaseExpiryCount ? 0 : Math.Max(remaining, 0);
         }
     }
 
     /// <summary>Completes with a reason if the kernel rejects an update of this guard.</summary>
-    public Task<string> Lost => _lost.Task;
+    public Task<string> Failed => _failed.Task;
 
     /// <summary>The addresses that this guard must cover.</summary>
-    public IReadOnlyCollection<IPAddress> Addresses => _wanted.Keys;
+    public IReadOnlyCollection<IPAddress> Addresses => _referenceCounts.Keys;
 
     /// <summary>The guarded addresses as a short list for log messages.</summary>
-    public string Names => _wanted.Count > NamesMax ? $"{string.Join(", ", _wanted.Keys.Take(NamesMax))} and {_wanted.Count - NamesMax} more" : string.Join(", ", _wanted.Keys);
+    public string AddressSummary => _referenceCounts.Count > NamesMax ? $"{string.Join(", ", _referenceCounts.Keys.Take(NamesMax))} and {_referenceCounts.Count - NamesMax} more" : string.Join(", ", _referenceCounts.Keys);
 
     /// <summary>Whether the kernel currently passes traffic for the addresses, as far as this process knows.</summary>
     public bool IsOpen => _isOpen;
 
     /// <summary>Whether the guard is open and the kernel has the requested addresses, so that only the timeout needs renewing.</summary>
-    public bool IsSettled => _isOpen && !_isChanged;
+    public bool IsInSync => _isOpen && !_isChanged;
 
     /// <summary>The guard's tables that are installed in the kernel.</summary>
     public IReadOnlyList<GuardTable> Tables => _tables;
@@ -61,92 +61,92 @@ internal sealed class AddressGuard(string name, LeasePage lease, long breaks)
     public long CommittedMilliseconds { get; private set; }
 
     /// <summary>Whether the lease is unlimited now and was also unlimited at the last transaction.</summary>
-    public bool HasUnlimitedLease => CommittedMilliseconds > LimitedMax && RestMilliseconds > LimitedMax;
+    public bool HasUnlimitedLease => CommittedMilliseconds > LimitedMax && RemainingMilliseconds > LimitedMax;
 
     /// <summary>Whether the lease has become limited since the last transaction, or has grown by more than 10%.</summary>
     /// <remarks>
     /// A packet-based renewal must not extend the set element beyond the timeout that its transaction set. Otherwise a saved rule set could not be reloaded.
     /// </remarks>
-    public bool HasOutgrownTimeout => CommittedMilliseconds > LimitedMax || RestMilliseconds > CommittedMilliseconds * 1.1;
+    public bool HasOutgrownTimeout => CommittedMilliseconds > LimitedMax || RemainingMilliseconds > CommittedMilliseconds * 1.1;
 
     /// <summary>Marks the lease as expired. The kernel closes the guard at the same moment on its own, through the timeout.</summary>
-    public void LetGo() => _letGo = true;
+    public void MarkExpired() => _isExpired = true;
 
-    public void Lose(string reason) => _lost.TrySetResult(reason);
+    public void Fail(string reason) => _failed.TrySetResult(reason);
 
     /// <summary>Increments or decrements the reference count of an address.</summary>
-    public void Change(IPAddress address, bool isWanted)
+    public void ChangeReferenceCount(IPAddress address, bool isWanted)
     {
         _isChanged = true;
-        var starts = _wanted.GetValueOrDefault(address) + (isWanted ? 1 : -1);
-        if (starts > 0) _wanted[address] = starts;
-        else _wanted.Remove(address);
+        var count = _referenceCounts.GetValueOrDefault(address) + (isWanted ? 1 : -1);
+        if (count > 0) _referenceCounts[address] = count;
+        else _referenceCounts.Remove(address);
     }
 
     /// <summary>Returns whether this guard uses the given kernel table, or is about to.</summary>
-    public bool Needs(FoundTable found) => found.Name == name && _wanted.Count > 0;
+    public bool UsesTable(ListedTable found) => found.Name == name && _referenceCounts.Count > 0;
 
-    /// <summary>Whether the guard's tables were created or reset since <see cref="IsWhole"/> last recorded their handles.</summary>
-    public bool IsUnseen => _seen.Count != _tables.Count;
+    /// <summary>Whether the guard's tables were created or reset since <see cref="AreTablesIntact"/> last recorded their handles.</summary>
+    public bool HasUnlistedTables => _listedTables.Count != _tables.Count;
 
     /// <summary>Returns whether all of the guard's tables still have the handles first seen after their creation. A table restored from a saved rule set has the right name but may contain other addresses.</summary>
-    public bool IsWhole(IReadOnlyList<FoundTable> all)
+    public bool AreTablesIntact(IReadOnlyList<ListedTable> all)
     {
-        if (IsUnseen) _seen = [.. all.Where(found => _tables.Any(table => table.Is(found)))];
-        return !IsUnseen && _seen.All(all.Contains);
+        if (HasUnlistedTables) _listedTables = [.. all.Where(found => _tables.Any(table => table.Matches(found)))];
+        return !HasUnlistedTables && _listedTables.All(all.Contains);
     }
 
     /// <summary>Discards the record of the installed tables, so that the next update recreates them. Used when the kernel has lost them.</summary>
-    public void Forget() => (_tables, _seen, _guarded, _isChanged, _isOpen) = ([], [], [], true, false);
+    public void ResetTables() => (_tables, _listedTables, _guarded, _isChanged, _isOpen) = ([], [], [], true, false);
 
     /// <summary>Returns the transactions that close the guard if the lease was ended early. Each table has its own transaction, because it fails if that table has already timed out.</summary>
-    public IEnumerable<byte[][]> Close()
+    public IEnumerable<byte[][]> BuildCloseTransactions()
     {
-        if (!_isOpen || RestMilliseconds > 0) return [];
+        if (!_isOpen || RemainingMilliseconds > 0) return [];
         _isOpen = false;
-        return _tables.Select(static table => GuardTable.Transaction([table.End()]));
+        return _tables.Select(static table => GuardTable.Transaction([table.BuildDeleteLease()]));
     }
 
     /// <summary>Builds the transaction that guards the requested addresses for the remaining lease. It is empty if there is nothing to do.</summary>
     /// <remarks>The whole transaction fails if the guard has timed out in the meantime, so a late renewal cannot reopen it.</remarks>
-    /// <param name="done">The callback that the caller must invoke after the transaction succeeds.</param>
-    public byte[][] Update(out Action done)
+    /// <param name="onCommitted">The callback that the caller must invoke after the transaction succeeds.</param>
+    public byte[][] BuildUpdate(out Action onCommitted)
     {
         List<byte[]> messages = [];
-        var tables = _isChanged ? Change(messages) : _tables;
-        var guarded = _isChanged ? [.. _wanted.Keys] : _guarded;
+        var tables = _isChanged ? AppendAddressChanges(messages) : _tables;
+        var guarded = _isChanged ? [.. _referenceCounts.Keys] : _guarded;
         // Read the remaining lease last, because the kernel starts the timeout only when it processes the message.
-        var rest = RestMilliseconds is >= TimeoutMin and var enough ? enough : 0;
+        var remaining = RemainingMilliseconds is >= TimeoutMin and var enough ? enough : 0;
         foreach (var table in tables)
         {
-            if (_isOpen && _tables.Contains(table)) messages.Add(table.End());
-            if (rest > 0) messages.Add(table.Begin(rest));
+            if (_isOpen && _tables.Contains(table)) messages.Add(table.BuildDeleteLease());
+            if (remaining > 0) messages.Add(table.BuildAddLease(remaining));
         }
 
-        done = () =>
+        onCommitted = () =>
         {
-            if (tables.Count != _tables.Count) _seen = [];
-            CommittedMilliseconds = rest;
-            (_tables, _guarded, _isChanged, _isOpen) = (tables, guarded, false, rest > 0 && tables.Count > 0);
+            if (tables.Count != _tables.Count) _listedTables = [];
+            CommittedMilliseconds = remaining;
+            (_tables, _guarded, _isChanged, _isOpen) = (tables, guarded, false, remaining > 0 && tables.Count > 0);
         };
         return messages.Count == 0 ? [] : GuardTable.Transaction(messages);
     }
 
     /// <summary>Appends the messages that synchronize the tables with the requested addresses. Returns the tables that will then exist.</summary>
-    private IReadOnlyList<GuardTable> Change(List<byte[]> messages)
+    private IReadOnlyList<GuardTable> AppendAddressChanges(List<byte[]> messages)
     {
-        if (_wanted.Count == 0) return [];   // AddressGuardWorker deletes the tables along with those left by previous keepers.
-        var families = _wanted.Keys.Where(address => !_tables.Any(table => table.Takes(address))).Select(static address => address.AddressFamily).Distinct();
-        List<GuardTable> made = [.. families.SelectMany(family => GuardTable.For(family, name))];
-        messages.AddRange(made.SelectMany(static table => table.Creation()));
-        foreach (var table in (IEnumerable<GuardTable>)[.. _tables, .. made])
+        if (_referenceCounts.Count == 0) return [];   // AddressGuardWorker deletes the tables along with those left by previous keepers.
+        var families = _referenceCounts.Keys.Where(address => !_tables.Any(table => table.HandlesFamilyOf(address))).Select(static address => address.AddressFamily).Distinct();
+        List<GuardTable> created = [.. families.SelectMany(family => GuardTable.ForFamily(family, name))];
+        messages.AddRange(created.SelectMany(static table => table.BuildCreate()));
+        foreach (var table in (IEnumerable<GuardTable>)[.. _tables, .. created])
         {
-            var added = _wanted.Keys.Where(address => table.Takes(address) && !_guarded.Contains(address)).ToList();
-            var removed = _guarded.Where(address => table.Takes(address) && !_wanted.ContainsKey(address)).ToList();
-            if (added.Count > 0) messages.Add(table.Add(added));
-            if (removed.Count > 0) messages.Add(table.Remove(removed));
+            var added = _referenceCounts.Keys.Where(address => table.HandlesFamilyOf(address) && !_guarded.Contains(address)).ToList();
+            var removed = _guarded.Where(address => table.HandlesFamilyOf(address) && !_referenceCounts.ContainsKey(address)).ToList();
+            if (added.Count > 0) messages.Add(table.BuildAddAddresses(added));
+            if (removed.Count > 0) messages.Add(table.BuildRemoveAddresses(removed));
         }
 
-        return [.. _tables, .. made];
+        return [.. _tables, .. created];
     }
 }

@@ -19,7 +19,7 @@ internal sealed class FrameSocket : IDisposable
     private const int BufferBytes = 4 << 20;
 
     /// <summary>The maximum number of values in the socket filter. The kernel allows 20 KiB for a socket's old and new filter together.</summary>
-    private const int WordsMax = 100;
+    private const int FilterValuesMax = 100;
 
     // Classic BPF opcodes.
     private const ushort LoadByte = 0x30;
@@ -29,29 +29,29 @@ internal sealed class FrameSocket : IDisposable
     private const uint WholeFrame = 0xFFFF;
     private const int InstructionBytes = 8;
 
-    private readonly int _card;
+    private readonly int _interfaceIndex;
     private readonly int _wordOffset;
     private readonly FrameField[] _fields;
     private readonly Socket _socket = new(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
     private readonly byte[] _peeked = new byte[1];
 
-    /// <summary>Opens the socket. It receives nothing until <see cref="Hear"/> sets a filter.</summary>
-    /// <param name="card">The interface index.</param>
+    /// <summary>Opens the socket. It receives nothing until <see cref="SetFilter"/> sets a filter.</summary>
+    /// <param name="interfaceIndex">The interface index.</param>
     /// <param name="protocol">The EtherType of the frames to receive.</param>
     /// <param name="wordOffset">The offset of the 32-bit value that the filter compares.</param>
     /// <param name="fields">Further conditions that a frame must meet. The kernel drops all other frames before they reach this process.</param>
     /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
-    public FrameSocket(int card, ushort protocol, int wordOffset, params FrameField[] fields)
+    public FrameSocket(int interfaceIndex, ushort protocol, int wordOffset, params FrameField[] fields)
     {
-        (_card, _wordOffset, _fields) = (card, wordOffset, fields);
+        (_interfaceIndex, _wordOffset, _fields) = (interfaceIndex, wordOffset, fields);
         foreach (var buffer in new[] { ForceSendBuffer, ForceReceiveBuffer }) _socket.SetRawSocketOption(SocketLevel, buffer, BitConverter.GetBytes(BufferBytes));
-        Hear([]);   // Attach the filter before binding, so that no unfiltered frame is queued.
-        _socket.Bind(new LinkEndPoint(protocol, card));
+        SetFilter([]);   // Attach the filter before binding, so that no unfiltered frame is queued.
+        _socket.Bind(new LinkEndPoint(protocol, interfaceIndex));
     }
 
     /// <summary>Sets the filter to accept frames that contain one of these 32-bit values. With too many values, it accepts any value.</summary>
     /// <exception cref="SocketException">The kernel has no memory for the filter.</exception>
-    public unsafe void Hear(IReadOnlyCollection<uint> words)
+    public unsafe void SetFilter(IReadOnlyCollection<uint> words)
     {
         var program = new List<byte>();
         foreach (var (offset, value) in _fields)
@@ -61,7 +61,7 @@ internal sealed class FrameSocket : IDisposable
             Add(program, Return, 0);
         }
 
-        if (words.Count <= WordsMax)
+        if (words.Count <= FilterValuesMax)
         {
             Add(program, LoadWord, (uint)_wordOffset);
             foreach (var word in words)
@@ -71,7 +71,7 @@ internal sealed class FrameSocket : IDisposable
             }
         }
 
-        Add(program, Return, words.Count <= WordsMax ? 0 : WholeFrame);
+        Add(program, Return, words.Count <= FilterValuesMax ? 0 : WholeFrame);
         fixed (byte* instructions = program.ToArray())
         {
             Span<byte> description = stackalloc byte[2 * sizeof(nint)];   // struct sock_fprog: instruction count and pointer.
@@ -82,7 +82,7 @@ internal sealed class FrameSocket : IDisposable
         }
     }
 
-    public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new LinkEndPoint(0, _card));
+    public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new LinkEndPoint(0, _interfaceIndex));
 
     /// <summary>Receives a queued frame without blocking. Returns false if there is none.</summary>
     public bool TryReceive(byte[] frame)
@@ -116,11 +116,11 @@ internal sealed class FrameSocket : IDisposable
     /// <summary>Appends a conditional jump that depends on whether the last loaded value equals the given one.</summary>
     private static void Compare(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) => Add(program, JumpIfEqual, skippedIfEqual, skippedElse, value);
 
-    private static void Add(List<byte> program, ushort code, byte ifSo, byte ifNot, uint operand)
+    private static void Add(List<byte> program, ushort code, byte jumpIfTrue, byte jumpIfFalse, uint operand)
     {
         Span<byte> instruction = stackalloc byte[InstructionBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(instruction, code);
-        (instruction[2], instruction[3]) = (ifSo, ifNot);
+        (instruction[2], instruction[3]) = (jumpIfTrue, jumpIfFalse);
         BinaryPrimitives.WriteUInt32LittleEndian(instruction[4..], operand);
         program.AddRange(instruction);
     }

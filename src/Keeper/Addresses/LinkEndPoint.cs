@@ -5,8 +5,8 @@ namespace Membership.Keeper.Addresses;
 
 /// <summary>The address of a packet socket (<c>struct sockaddr_ll</c>).</summary>
 /// <param name="protocol">The EtherType that the socket receives, or 0 to receive nothing.</param>
-/// <param name="card">The index of the interface.</param>
-internal sealed class LinkEndPoint(ushort protocol, int card) : EndPoint
+/// <param name="interfaceIndex">The index of the interface.</param>
+internal sealed class LinkEndPoint(ushort protocol, int interfaceIndex) : EndPoint
 {
     private const int AddressBytes = 20;
 
@@ -16,7 +16,7 @@ internal sealed class LinkEndPoint(ushort protocol, int card) : EndPoint
     {
         var address = new SocketAddress(AddressFamily.Packet, AddressBytes);
         (address[2], address[3]) = ((byte)(protocol >> 8), (byte)protocol);
-        for (var i = 0; i < sizeof(int); i++) address[4 + i] = (byte)(card >> (8 * i));
+        for (var i = 0; i < sizeof(int); i++) address[4 + i] = (byte)(interfaceIndex >> (8 * i));
         return address;
     }
 }

@@ -5,31 +5,31 @@ using System.Net.Sockets;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>Builds probes and announcements for an address, using ARP (RFC 826, 5227) or IPv6 neighbour discovery (RFC 4861, 4862).</summary>
-/// <param name="hardware">The MAC address of the sending interface.</param>
+/// <param name="mac">The MAC address of the sending interface.</param>
 /// <param name="address">The IP address to probe for or announce.</param>
-internal sealed class NeighbourMessages(byte[] hardware, IPAddress address)
+internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
 {
     /// <summary>The EtherType of ARP.</summary>
     public const ushort Arp = 0x0806;
 
     /// <summary>The EtherType of IPv6.</summary>
-    public const ushort NewProtocol = 0x86DD;
+    public const ushort Ipv6 = 0x86DD;
 
     /// <summary>The IP protocol number of ICMPv6, which carries neighbour discovery.</summary>
-    public const byte NeighbourProtocol = 58;
+    public const byte Icmpv6Protocol = 58;
 
     /// <summary>The ICMPv6 type of a neighbour advertisement.</summary>
     public const byte Advertisement = 136;
 
     /// <summary>The hop limit of every valid neighbour discovery message.</summary>
-    public const byte FromThisLink = 255;   // A router would have decremented it.
+    public const byte LinkLocalHopLimit = 255;   // A router would have decremented it.
 
     private const byte Solicitation = 135;
-    private const byte Overrides = 0x20;
-    private const byte IsRouter = 0x80;
-    private const int HardwareBytes = 6;
+    private const byte OverrideFlag = 0x20;
+    private const byte RouterFlag = 0x80;
+    private const int MacBytes = 6;
 
-    private static readonly byte[] Everybody = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF];
+    private static readonly byte[] BroadcastMac = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF];
 
     /// <summary>The IPv6 all-nodes multicast address.</summary>
     public static IPAddress AllNodes { get; } = IPAddress.Parse("ff02::1");
@@ -38,40 +38,40 @@ internal sealed class NeighbourMessages(byte[] hardware, IPAddress address)
 
     private readonly byte[] _address = address.GetAddressBytes();
 
-    private bool IsOld => address.AddressFamily is AddressFamily.InterNetwork;
+    private bool IsIpv4 => address.AddressFamily is AddressFamily.InterNetwork;
 
     /// <summary>Builds a frame that asks which host has the address. It does not update neighbour caches for that address, and the reply is unicast to this host.</summary>
-    /// <param name="machine">The MAC address of the only host to query, or null to query all hosts.</param>
-    public byte[] Question(byte[]? machine = null)
+    /// <param name="targetMac">The MAC address of the only host to query, or null to query all hosts.</param>
+    public byte[] BuildProbe(byte[]? targetMac = null)
     {
-        if (IsOld) return ArpRequest(machine ?? Everybody, IPAddress.Any.GetAddressBytes());
+        if (IsIpv4) return ArpRequest(targetMac ?? BroadcastMac, IPAddress.Any.GetAddressBytes());
         byte[] group = [.. SolicitedNodes[..13], .. _address[13..]];
         // Use a real source address, unlike duplicate address detection. A DAD reply is multicast, and clients would switch to the replying host.
-        var packet = Packet(OwnAddress, machine is null ? group : _address, [Solicitation, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. hardware]);
-        return [.. machine ?? [0x33, 0x33, .. group[12..]], .. hardware, NewProtocol >> 8, NewProtocol & 0xFF, .. packet];
+        var packet = Packet(LinkLocalAddress, targetMac is null ? group : _address, [Solicitation, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. mac]);
+        return [.. targetMac ?? [0x33, 0x33, .. group[12..]], .. mac, Ipv6 >> 8, Ipv6 & 0xFF, .. packet];
     }
 
     /// <summary>Builds a gratuitous ARP frame that announces the IPv4 address.</summary>
-    public byte[] ArpAnnouncement() => ArpRequest(Everybody, _address);
+    public byte[] BuildGratuitousArp() => ArpRequest(BroadcastMac, _address);
 
     /// <summary>Builds an unsolicited neighbour advertisement that announces the IPv6 address.</summary>
     /// <param name="isRouter">Whether this host forwards packets. If the flag is clear, neighbours remove the host from their router lists.</param>
-    public byte[] NewAnnouncement(bool isRouter) =>
-        Packet(_address, AllNodes.GetAddressBytes(), [Advertisement, 0, 0, 0, (byte)(Overrides | (isRouter ? IsRouter : 0)), 0, 0, 0, .. _address, 2, 1, .. hardware]);
+    public byte[] BuildAdvertisement(bool isRouter) =>
+        Packet(_address, AllNodes.GetAddressBytes(), [Advertisement, 0, 0, 0, (byte)(OverrideFlag | (isRouter ? RouterFlag : 0)), 0, 0, 0, .. _address, 2, 1, .. mac]);
 
     /// <summary>The link-local address derived from the interface's MAC address. It need not be configured, because the reply is sent to the MAC address.</summary>
-    private byte[] OwnAddress => [0xFE, 0x80, 0, 0, 0, 0, 0, 0, (byte)(hardware[0] ^ 2), .. hardware[1..3], 0xFF, 0xFE, .. hardware[3..]];
+    private byte[] LinkLocalAddress => [0xFE, 0x80, 0, 0, 0, 0, 0, 0, (byte)(mac[0] ^ 2), .. mac[1..3], 0xFF, 0xFE, .. mac[3..]];
 
     private byte[] ArpRequest(byte[] to, byte[] sender)
     {
-        byte[] request = [0, 1, 8, 0, HardwareBytes, 4, 0, 1];   // ARP header: Ethernet, IPv4, both address lengths, operation "request".
-        return [.. to, .. hardware, Arp >> 8, Arp & 0xFF, .. request, .. hardware, .. sender, .. new byte[HardwareBytes], .. _address];
+        byte[] request = [0, 1, 8, 0, MacBytes, 4, 0, 1];   // ARP header: Ethernet, IPv4, both address lengths, operation "request".
+        return [.. to, .. mac, Arp >> 8, Arp & 0xFF, .. request, .. mac, .. sender, .. new byte[MacBytes], .. _address];
     }
 
     private static byte[] Packet(byte[] sender, byte[] receiver, byte[] message)
     {
-        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), Checksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, NeighbourProtocol, .. message]));
-        return [0x60, 0, 0, 0, 0, (byte)message.Length, NeighbourProtocol, FromThisLink, .. sender, .. receiver, .. message];
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), Checksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
+        return [0x60, 0, 0, 0, 0, (byte)message.Length, Icmpv6Protocol, LinkLocalHopLimit, .. sender, .. receiver, .. message];
     }
 
     /// <summary>Computes the Internet checksum (RFC 1071), folding in carries until none remain.</summary>

@@ -20,21 +20,21 @@ internal sealed class Netlink(int protocol) : IDisposable
     /// <summary>The size of the netlink message header, which precedes the subsystem's own header.</summary>
     public const int HeaderBytes = 16;
 
-    private const int Torn = 0x10;
+    private const int DumpInterrupted = 0x10;
     private const int ErrorType = 2;
     private const int DoneType = 3;
     private const int FlagsOffset = 6;
-    private const int NumberOffset = 8;
-    private const int AnswerTimeoutMilliseconds = 2000;
+    private const int SequenceOffset = 8;
+    private const int ResponseTimeoutMilliseconds = 2000;
 
     private readonly Socket _socket = Open(protocol, groups: 0);
-    private readonly byte[] _answer = new byte[1 << 15];
-    private int _number;
+    private readonly byte[] _responseBuffer = new byte[1 << 15];
+    private int _sequence;
 
     /// <summary>Builds a message from a netlink header, the subsystem's header and attributes.</summary>
     public static byte[] Message(int type, int flags, byte[] header, params ReadOnlySpan<byte[]> attributes)
     {
-        byte[] body = [.. header, .. Join(attributes)];
+        byte[] body = [.. header, .. Concatenate(attributes)];
         var message = new byte[HeaderBytes + body.Length];
         BinaryPrimitives.WriteInt32LittleEndian(message, message.Length);
         BinaryPrimitives.WriteInt16LittleEndian(message.AsSpan(4), (short)type);
@@ -46,7 +46,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     /// <summary>Builds an attribute, padded to a multiple of four bytes.</summary>
     public static byte[] Attribute(int type, params ReadOnlySpan<byte[]> contents)
     {
-        var content = Join(contents);
+        var content = Concatenate(contents);
         var attribute = new byte[(4 + content.Length + 3) & ~3];
         BinaryPrimitives.WriteUInt16LittleEndian(attribute, (ushort)(4 + content.Length));
         BinaryPrimitives.WriteUInt16LittleEndian(attribute.AsSpan(2), (ushort)type);
@@ -69,7 +69,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     {
         while (all.Length >= HeaderBytes && BinaryPrimitives.ReadInt32LittleEndian(all.Span) is >= HeaderBytes and var length && length <= all.Length)
         {
-            yield return (BinaryPrimitives.ReadUInt16LittleEndian(all.Span[4..]), BinaryPrimitives.ReadUInt16LittleEndian(all.Span[FlagsOffset..]), BinaryPrimitives.ReadInt32LittleEndian(all.Span[NumberOffset..]), all[HeaderBytes..length]);
+            yield return (BinaryPrimitives.ReadUInt16LittleEndian(all.Span[4..]), BinaryPrimitives.ReadUInt16LittleEndian(all.Span[FlagsOffset..]), BinaryPrimitives.ReadInt32LittleEndian(all.Span[SequenceOffset..]), all[HeaderBytes..length]);
             all = all[Math.Min((length + 3) & ~3, all.Length)..];
         }
     }
@@ -77,31 +77,31 @@ internal sealed class Netlink(int protocol) : IDisposable
     /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Posix.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
     public int Exchange(params ReadOnlySpan<byte[]> messages) => Exchange(static (_, _) => { }, messages);
 
-    /// <param name="answered">Called with the type and body of each response that carries data.</param>
+    /// <param name="onResponse">Called with the type and body of each response that carries data.</param>
     /// <inheritdoc cref="Exchange(ReadOnlySpan{byte[]})"/>
-    public int Exchange(Action<int, ReadOnlyMemory<byte>> answered, params ReadOnlySpan<byte[]> messages)
+    public int Exchange(Action<int, ReadOnlyMemory<byte>> onResponse, params ReadOnlySpan<byte[]> messages)
     {
-        var (open, isTorn) = (0, false);
-        _number++;   // A new sequence number filters out late responses to an earlier, failed exchange.
+        var (pending, isInterrupted) = (0, false);
+        _sequence++;   // A new sequence number filters out late responses to an earlier, failed exchange.
         foreach (var message in messages)
         {
-            open += (message[FlagsOffset] & Acknowledge) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & Dump) != Dump ? 0 : 1;
-            BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(NumberOffset), _number);
+            pending += (message[FlagsOffset] & Acknowledge) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & Dump) != Dump ? 0 : 1;
+            BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(SequenceOffset), _sequence);
         }
 
         try
         {
-            _socket.ReceiveTimeout = AnswerTimeoutMilliseconds;
-            _socket.Send(Join(messages));
-            while (open > 0)
+            _socket.ReceiveTimeout = ResponseTimeoutMilliseconds;
+            _socket.Send(Concatenate(messages));
+            while (pending > 0)
             {
-                foreach (var (type, flags, number, body) in Messages(_answer.AsMemory(0, _socket.Receive(_answer))))
+                foreach (var (type, flags, number, body) in Messages(_responseBuffer.AsMemory(0, _socket.Receive(_responseBuffer))))
                 {
-                    if (number != _number) continue;
-                    isTorn |= (flags & Torn) != 0;
+                    if (number != _sequence) continue;
+                    isInterrupted |= (flags & DumpInterrupted) != 0;
                     if (type is ErrorType or DoneType && body.Length >= 4 && BinaryPrimitives.ReadInt32LittleEndian(body.Span) is not 0 and var errno) return -errno;
-                    if (type is ErrorType or DoneType) open--;
-                    else answered(type, body);
+                    if (type is ErrorType or DoneType) pending--;
+                    else onResponse(type, body);
                 }
             }
         }
@@ -110,7 +110,7 @@ internal sealed class Netlink(int protocol) : IDisposable
             return e.NativeErrorCode;
         }
 
-        return isTorn ? Posix.Eintr : 0;
+        return isInterrupted ? Posix.Eintr : 0;
     }
 
     public void Dispose() => _socket.Dispose();
@@ -124,7 +124,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"cannot open a netlink socket: {Posix.Describe(Posix.Errno)}");
     }
 
-    private static byte[] Join(ReadOnlySpan<byte[]> parts)
+    private static byte[] Concatenate(ReadOnlySpan<byte[]> parts)
     {
         var length = 0;
         foreach (var part in parts) length += part.Length;

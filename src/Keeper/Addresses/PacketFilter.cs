@@ -4,38 +4,38 @@ namespace Membership.Keeper.Addresses;
 internal sealed class PacketFilter : IDisposable
 {
     private readonly Netlink _kernel = new(Netlink.Netfilter);
-    private uint _changes;
+    private uint _generation;
 
     /// <summary>Returns whether another program may have changed the rule set since the last call.</summary>
     public bool IsChangedByOthers()
     {
-        var before = _changes;
-        var errno = _kernel.Exchange((_, answer) => _changes = GuardTable.ReadChanges(answer), GuardTable.ChangesQuestion());
-        return errno != 0 || _changes != before;
+        var before = _generation;
+        var errno = _kernel.Exchange((_, response) => _generation = GuardTable.ReadGeneration(response), GuardTable.BuildGenerationQuery());
+        return errno != 0 || _generation != before;
     }
 
     /// <summary>Commits a transaction. Returns 0, or the errno with which the kernel rejected it.</summary>
     public int Commit(byte[][] transaction)
     {
         var errno = _kernel.Exchange(transaction);
-        if (errno == 0) _changes++;
+        if (errno == 0) _generation++;
         return errno;
     }
 
     /// <summary>Lists all nftables tables, whoever owns them. Returns null if the listing failed and must be retried.</summary>
-    public IReadOnlyList<FoundTable>? Tables()
+    public IReadOnlyList<ListedTable>? ListTables()
     {
-        List<FoundTable> tables = [];
-        if (_kernel.Exchange((_, answer) => tables.Add(GuardTable.ReadTable(answer)), GuardTable.TablesQuestion()) == 0) return tables;
-        _changes = 0;
+        List<ListedTable> tables = [];
+        if (_kernel.Exchange((_, response) => tables.Add(GuardTable.ReadTable(response)), GuardTable.BuildTablesQuery()) == 0) return tables;
+        _generation = 0;
         return null;
     }
 
     /// <summary>Returns the milliseconds until a set element expires, or null if the element does not exist.</summary>
-    public long? Remaining(byte[] question)
+    public long? QueryRemaining(byte[] query)
     {
         long? remaining = null;
-        return _kernel.Exchange((_, answer) => remaining = GuardTable.ReadRemaining(answer), question) == 0 ? remaining : null;
+        return _kernel.Exchange((_, response) => remaining = GuardTable.ReadRemaining(response), query) == 0 ? remaining : null;
     }
 
     public void Dispose() => _kernel.Dispose();

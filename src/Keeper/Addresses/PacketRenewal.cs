@@ -35,7 +35,7 @@ internal sealed class PacketRenewal : IDisposable
             socket = new Socket(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
             socket.SetRawSocketOption(SocketLevel, MarkOption, BitConverter.GetBytes(mark));
             socket.Bind(new LinkEndPoint(protocol: 0, GuardTable.Loopback));
-            if (filter.Commit(GuardTable.Transaction(table.Renewals(mark))) is not 0 and var errno)
+            if (filter.Commit(GuardTable.Transaction(table.BuildRenewalChain(mark))) is not 0 and var errno)
                 throw new ResourceException(Posix.Describe(errno));
             return new PacketRenewal(filter, table, socket);
         }
@@ -47,29 +47,29 @@ internal sealed class PacketRenewal : IDisposable
     }
 
     /// <summary>Tries to renew the table's timeout. Returns false if the kernel did not apply the renewal, for example because the timeout had expired.</summary>
-    /// <param name="rest">Returns the remaining lease in milliseconds.</param>
+    /// <param name="getRemainingMs">Returns the remaining lease in milliseconds.</param>
     /// <param name="limit">The longest timeout to select, in milliseconds.</param>
-    public bool TryRenew(Func<long> rest, long limit)
+    public bool TryRenew(Func<long> getRemainingMs, long limit)
     {
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            if (TryIssue() is not { } ticket) continue;
-            if (RenewalFrames.StepWithin(Math.Min(rest() - RenewalFrames.TicketMilliseconds, limit)) is not { } step) return false;
-            if (TryRedeem(ticket, step)) return true;
+            if (TryIssueTicket() is not { } ticket) continue;
+            if (RenewalFrames.FindStepWithin(Math.Min(getRemainingMs() - RenewalFrames.TicketMilliseconds, limit)) is not { } step) return false;
+            if (TryRedeemTicket(ticket, step)) return true;
         }
 
         return false;
     }
 
     /// <summary>Issues a ticket and confirms that the kernel has it. Returns null if its frame has not arrived or the ticket has already expired.</summary>
-    public int? TryIssue() =>
-        Send(++_ticket, RenewalFrames.Issue) && _filter.Remaining(_table.TicketQuestion(_ticket)) is not null ? _ticket : null;
+    public int? TryIssueTicket() =>
+        Send(++_ticket, RenewalFrames.IssueTicketStep) && _filter.QueryRemaining(_table.BuildTicketQuery(_ticket)) is not null ? _ticket : null;
 
     /// <summary>Uses a ticket to restart the lease element with the given step's timeout, and verifies that the kernel applied it.</summary>
-    public bool TryRedeem(int ticket, int step)
+    public bool TryRedeemTicket(int ticket, int step)
     {
         var sent = TimeProvider.System.GetTimestamp();
-        if (!Send(ticket, step) || _filter.Remaining(_table.LeaseQuestion()) is not { } remaining) return false;
+        if (!Send(ticket, step) || _filter.QueryRemaining(_table.BuildLeaseQuery()) is not { } remaining) return false;
         var elapsed = TimeProvider.System.GetElapsedTime(sent).TotalMilliseconds;
         var timeout = RenewalFrames.Timeouts[step - 1];
         return remaining <= timeout && remaining >= timeout - elapsed - (2 * TickMilliseconds);
@@ -79,7 +79,7 @@ internal sealed class PacketRenewal : IDisposable
 
     private bool Send(int ticket, int step)
     {
-        _socket.Send(RenewalFrames.Frame(_table.EtherType, ticket, step), SocketFlags.None, out var error);
+        _socket.Send(RenewalFrames.BuildFrame(_table.EtherType, ticket, step), SocketFlags.None, out var error);
         return error is SocketError.Success;
     }
 }

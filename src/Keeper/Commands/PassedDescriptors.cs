@@ -9,7 +9,7 @@ internal static unsafe partial class PassedDescriptors
     public const int CountMax = 16;
 
     private const int SocketLevel = 1;
-    private const int Rights = 1;
+    private const int ScmRights = 1;
     private const int CloseOnExecOfReceived = 0x40000000;
     private const int NoSignal = 0x4000;
 
@@ -22,7 +22,7 @@ internal static unsafe partial class PassedDescriptors
     {
         public void* Name;
         public ulong NameLength;
-        public Part* Parts;
+        public IoVector* Parts;
         public ulong PartCount;
         public byte* Control;
         public ulong ControlLength;
@@ -30,7 +30,7 @@ internal static unsafe partial class PassedDescriptors
     }
 
     [StructLayout(LayoutKind.Sequential)]
-    private struct Part
+    private struct IoVector
     {
         public void* Start;
         public ulong Length;
@@ -42,11 +42,11 @@ internal static unsafe partial class PassedDescriptors
     {
         var count = Math.Min(descriptors.Count, CountMax);
         var control = stackalloc byte[HeaderBytes + CountMax * sizeof(int)];
-        (*(ulong*)control, *(int*)(control + 8), *(int*)(control + 12)) = ((ulong)(HeaderBytes + count * sizeof(int)), SocketLevel, Rights);
+        (*(ulong*)control, *(int*)(control + 8), *(int*)(control + 12)) = ((ulong)(HeaderBytes + count * sizeof(int)), SocketLevel, ScmRights);
         for (var i = 0; i < count; i++) ((int*)(control + HeaderBytes))[i] = descriptors[i];
         fixed (byte* start = bytes)
         {
-            var part = new Part { Start = start, Length = (ulong)bytes.Length };
+            var part = new IoVector { Start = start, Length = (ulong)bytes.Length };
             var message = new Message { Parts = &part, PartCount = 1, Control = control, ControlLength = (ulong)((HeaderBytes + count * sizeof(int) + 7) & ~7) };
             if (SendMessage(socket, &message, NoSignal) != bytes.Length) throw new IOException(Posix.Describe(Posix.Errno));
         }
@@ -61,7 +61,7 @@ internal static unsafe partial class PassedDescriptors
         var control = stackalloc byte[HeaderBytes + CountMax * sizeof(int)];
         fixed (byte* start = bytes)
         {
-            var part = new Part { Start = start, Length = (ulong)bytes.Length };
+            var part = new IoVector { Start = start, Length = (ulong)bytes.Length };
             Message message;
             nint read;
             do
@@ -72,7 +72,7 @@ internal static unsafe partial class PassedDescriptors
             while (read < 0 && Posix.Errno == Posix.Eintr);
 
             if (read <= 0) return 0;
-            var hasRights = message.ControlLength >= HeaderBytes && *(int*)(control + 8) == SocketLevel && *(int*)(control + 12) == Rights;
+            var hasRights = message.ControlLength >= HeaderBytes && *(int*)(control + 8) == SocketLevel && *(int*)(control + 12) == ScmRights;
             for (var at = HeaderBytes; hasRights && at < (int)*(ulong*)control; at += sizeof(int)) descriptors.Add(*(int*)(control + at));
             return (int)read;
         }

@@ -12,14 +12,14 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     /// <summary>The maximum length of a cgroup name in bytes.</summary>
     private const int NameBytesMax = 4096;
 
-    private const int AtItself = 0x1000;
+    private const int AtEmptyPath = 0x1000;
     private const uint InodeNumber = 0x100;
     private const int StatusBytes = 256;
     private const int InodeOffset = 32;
     private const int DeviceOffset = 136;
 
-    private static readonly TimeSpan KillAgain = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan GreetingMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Socket _socket;
     private readonly List<int> _passed;
@@ -28,14 +28,14 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     private WatchedCommand(Socket socket, List<int> passed, ControlGroup group) => (_socket, _passed, _group) = (socket, passed, group);
 
     /// <summary>Receives the registration from <c>mbr</c>: the kill file, the deadline file, and connections to keep open until the cgroup is empty. Returns null if the message is invalid.</summary>
-    public static WatchedCommand? Take(Socket socket)
+    public static WatchedCommand? Receive(Socket socket)
     {
-        socket.ReceiveTimeout = (int)GreetingMax.TotalMilliseconds;
+        socket.ReceiveTimeout = (int)RegistrationTimeout.TotalMilliseconds;
         var passed = new List<int>();
         Span<byte> name = stackalloc byte[NameBytesMax];
         var length = PassedDescriptors.Receive((int)socket.Handle, name, passed);
         // Only a user who may kill the cgroup can open its kill file for writing. The keeper never writes to any other passed file.
-        if (passed.Count >= 2 && ControlGroup.Named(Encoding.UTF8.GetString(name[..length])) is { } group && IsSame(passed[0], group.KillFile)) return new WatchedCommand(socket, passed, group);
+        if (passed.Count >= 2 && ControlGroup.FindByName(Encoding.UTF8.GetString(name[..length])) is { } group && IsSameFile(passed[0], group.KillFile)) return new WatchedCommand(socket, passed, group);
         Close(passed);
         return null;
     }
@@ -43,19 +43,19 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     /// <summary>Waits until <c>mbr</c> closes the connection or the deadline passes, then kills whatever is left in the cgroup.</summary>
     public void Watch(KeeperLog log)
     {
-        using var time = new CommandTime(new SafeFileHandle(_passed[1], ownsHandle: false));
-        var left = TimeSpan.Zero;
-        while ((left = CommandTime.Until(Read(time))) > TimeSpan.Zero && !_socket.Poll(left, SelectMode.SelectRead)) ;
-        if (IsPopulated()) Kill(log, left);
+        using var deadline = new CommandDeadline(new SafeFileHandle(_passed[1], ownsHandle: false));
+        var remaining = TimeSpan.Zero;
+        while ((remaining = CommandDeadline.TimeUntil(ReadDeadline(deadline))) > TimeSpan.Zero && !_socket.Poll(remaining, SelectMode.SelectRead)) ;
+        if (IsPopulated()) Kill(log, remaining);
         _group.Remove();   // If mbr and its guard process were killed, nothing else removes the cgroup.
     }
 
     public void Dispose() => Close(_passed);
 
-    private void Kill(KeeperLog log, TimeSpan left)
+    private void Kill(KeeperLog log, TimeSpan remaining)
     {
-        log.Say($"killing an mbr lock run command because {(left > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_group.Path}");
-        while (IsPopulated() && Kill()) Thread.Sleep(KillAgain);
+        log.WriteLine($"killing an mbr lock run command because {(remaining > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_group.Path}");
+        while (IsPopulated() && Kill()) Thread.Sleep(KillRetryInterval);
     }
 
     private static void Close(List<int> descriptors)
@@ -64,11 +64,11 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     }
 
     /// <summary>Reads the deadline. An unreadable deadline counts as already passed.</summary>
-    private static long Read(CommandTime time)
+    private static long ReadDeadline(CommandDeadline deadline)
     {
         try
         {
-            return time.Read();
+            return deadline.Read();
         }
         catch (Exception e) when (e is IOException or NotSupportedException or UnauthorizedAccessException)
         {
@@ -96,13 +96,13 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     }
 
     /// <summary>Returns whether the descriptor and the path refer to the same file, by comparing device and inode.</summary>
-    private static bool IsSame(int descriptor, string path)
+    private static bool IsSameFile(int descriptor, string path)
     {
         byte* one = stackalloc byte[StatusBytes], other = stackalloc byte[StatusBytes];
-        return Status(descriptor, "", AtItself, InodeNumber, one) == 0 && Status(-1, path, 0, InodeNumber, other) == 0
+        return Statx(descriptor, "", AtEmptyPath, InodeNumber, one) == 0 && Statx(-1, path, 0, InodeNumber, other) == 0
             && *(long*)(one + InodeOffset) == *(long*)(other + InodeOffset) && *(long*)(one + DeviceOffset) == *(long*)(other + DeviceOffset);
     }
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Status(int folder, string path, int flags, uint mask, byte* status);
+    private static partial int Statx(int folder, string path, int flags, uint mask, byte* status);
 }

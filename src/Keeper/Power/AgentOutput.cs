@@ -19,23 +19,23 @@ internal sealed partial record AgentOutput(bool ReportsOn, bool ReportsOff, stri
     public static AgentOutput Parse(string text, IEnumerable<string> secrets)
     {
         var states = StatusLine().Matches(text).Select(static line => line.Groups["state"].Value.ToUpperInvariant()).ToHashSet();
-        var last = PythonWarning().Replace(Masked(text, secrets), "")
+        var last = PythonWarning().Replace(MaskSecrets(text, secrets), "")
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .LastOrDefault(static line => !line.Contains(UsageHint, StringComparison.Ordinal), "");
-        return new AgentOutput(states.Contains("ON"), states.Contains("OFF"), OneLine.Of(last, OneLine.WordsMax));
+        return new AgentOutput(states.Contains("ON"), states.Contains("OFF"), OneLine.Sanitize(last, OneLine.QuotedOutputMax));
     }
 
     /// <summary>Masks all secrets in a single pass, longest first, because one secret may contain another.</summary>
-    private static string Masked(string text, IEnumerable<string> secrets)
+    private static string MaskSecrets(string text, IEnumerable<string> secrets)
     {
-        var forms = secrets.SelectMany(Forms).Where(static form => form.Length > 0).Distinct()
+        var forms = secrets.SelectMany(GetPrintedForms).Where(static form => form.Length > 0).Distinct()
             .OrderByDescending(static form => form.Length);
         var pattern = string.Join('|', forms.Select(Regex.Escape));
         return pattern.Length == 0 ? text : Regex.Replace(text, pattern, Mask, RegexOptions.CultureInvariant);
     }
 
     /// <summary>Returns the forms in which a secret may be printed: verbatim, trimmed, shell-quoted in both common styles, escaped for Python or JSON, and URL-encoded.</summary>
-    private static string[] Forms(string secret)
+    private static string[] GetPrintedForms(string secret)
     {
         var escaped = secret.Replace("\\", "\\\\", StringComparison.Ordinal);
         return

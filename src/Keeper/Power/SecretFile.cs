@@ -8,7 +8,7 @@ internal static class SecretFile
 {
     private const int BytesMax = 1024;
     private const uint Root = 0;
-    private const UnixFileMode Others = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    private const UnixFileMode ForbiddenModeBits = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     /// <summary>Returns the secret in the file, without the trailing newline.</summary>
     /// <exception cref="ResourceException">The file is unreadable, is accessible to other users, or does not contain a valid secret.</exception>
@@ -17,9 +17,9 @@ internal static class SecretFile
         // Open without blocking, in case the path is a named pipe.
         using var file = new SafeFileHandle(Posix.Open(path, Posix.ReadOnly | Posix.Nonblocking | Posix.CloseOnExec, 0), ownsHandle: true);
         if (file.IsInvalid) throw new ResourceException($"cannot read secret file {path}: {Posix.Describe(Posix.Errno)}");
-        if (Posix.OwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
-        if (owner != Root && owner != Posix.User()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
-        if ((mode & Others) != 0) throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
+        if (Posix.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
+        if (owner != Root && owner != Posix.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
+        if ((mode & ForbiddenModeBits) != 0) throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];
         var length = Read(file, bytes, path);

@@ -15,18 +15,18 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
     /// <summary>The maximum line length in bytes. Longer lines are split.</summary>
     public const int LineBytesMax = 4096;
 
-    /// <summary>The number of bytes logged per <see cref="FloodTime"/>. Beyond that, only the tail of the output is kept.</summary>
-    public const int FloodBytes = FileBytesMax / 2;
+    /// <summary>The number of bytes logged per <see cref="RateLimitWindow"/>. Beyond that, only the tail of the output is kept.</summary>
+    public const int RateLimitBytes = FileBytesMax / 2;
 
-    private static readonly TimeSpan FloodTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RateLimitWindow = TimeSpan.FromSeconds(10);
 
     private readonly byte[] _line = new byte[LineBytesMax];
     private readonly byte[] _lastLine = new byte[LineBytesMax];
-    private readonly byte[] _end = new byte[LineBytesMax];   // The tail of the suppressed output.
-    private int _endLength;
-    private long _leftOut;
+    private readonly byte[] _tail = new byte[LineBytesMax];   // The tail of the suppressed output.
+    private int _tailLength;
+    private long _suppressedBytes;
     private long _written;       // Bytes written since the rate-limit window began.
-    private long _began = time.GetTimestamp();
+    private long _windowStart = time.GetTimestamp();
     private int _lastLength;
     private readonly ArrayBufferWriter<byte> _pending = new();
     private int _length;
@@ -37,64 +37,64 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
     {
         get
         {
-            CatchUp();
-            return OneLine.Of(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLength)).Trim(), OneLine.WordsMax);
+            WriteSuppressedTail();
+            return OneLine.Sanitize(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLength)).Trim(), OneLine.QuotedOutputMax);
         }
     }
 
-    /// <summary>Whether output was suppressed and its tail is not yet written. <see cref="CatchUp"/> writes it when the resource pauses.</summary>
-    public bool IsBehind => _leftOut > 0;
+    /// <summary>Whether output was suppressed and its tail is not yet written. <see cref="WriteSuppressedTail"/> writes it when the resource pauses.</summary>
+    public bool HasSuppressedOutput => _suppressedBytes > 0;
 
     /// <summary>Appends a chunk of output of any size.</summary>
     public void Add(ReadOnlySpan<byte> printed)
     {
-        if (time.GetElapsedTime(_began) >= FloodTime) (_began, _written) = (time.GetTimestamp(), 0);
-        if (_written >= FloodBytes)
+        if (time.GetElapsedTime(_windowStart) >= RateLimitWindow) (_windowStart, _written) = (time.GetTimestamp(), 0);
+        if (_written >= RateLimitBytes)
         {
-            LeaveOut(printed);
+            Suppress(printed);
             return;
         }
 
-        CatchUp();
-        Take(printed);
+        WriteSuppressedTail();
+        AppendLines(printed);
     }
 
     /// <summary>Logs how many bytes were suppressed, followed by the last lines of the suppressed output.</summary>
-    public void CatchUp()
+    public void WriteSuppressedTail()
     {
-        if (!IsBehind) return;
-        var end = _end.AsSpan(0, _endLength);
-        var isWhole = _leftOut == _endLength;
-        var first = isWhole ? 0 : end.IndexOf((byte)'\n') + 1;   // Skip the first line, which is incomplete.
-        var leftOut = _leftOut - _endLength + first;
-        (_leftOut, _endLength) = (0, 0);
-        if (leftOut > 0)
+        if (!HasSuppressedOutput) return;
+        var end = _tail.AsSpan(0, _tailLength);
+        var isComplete = _suppressedBytes == _tailLength;
+        var first = isComplete ? 0 : end.IndexOf((byte)'\n') + 1;   // Skip the first line, which is incomplete.
+        var suppressed = _suppressedBytes - _tailLength + first;
+        (_suppressedBytes, _tailLength) = (0, 0);
+        if (suppressed > 0)
         {
-            if (_length > 0) Take("\n"u8);
-            Take(Encoding.ASCII.GetBytes($"membership-keeper: {leftOut} bytes of output were suppressed because the resource printed more than {FloodBytes} bytes within {FloodTime.TotalSeconds} s\n"));
+            if (_length > 0) AppendLines("\n"u8);
+            AppendLines(Encoding.ASCII.GetBytes($"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} bytes within {RateLimitWindow.TotalSeconds} s\n"));
         }
 
-        Take(end[first..]);
+        AppendLines(end[first..]);
     }
 
-    private void LeaveOut(ReadOnlySpan<byte> printed)
+    private void Suppress(ReadOnlySpan<byte> printed)
     {
-        _leftOut += printed.Length;
-        var kept = Math.Min(_endLength, LineBytesMax - Math.Min(printed.Length, LineBytesMax));
-        _end.AsSpan(_endLength - kept, kept).CopyTo(_end);
+        _suppressedBytes += printed.Length;
+        var kept = Math.Min(_tailLength, LineBytesMax - Math.Min(printed.Length, LineBytesMax));
+        _tail.AsSpan(_tailLength - kept, kept).CopyTo(_tail);
         var added = printed[^Math.Min(printed.Length, LineBytesMax)..];
-        added.CopyTo(_end.AsSpan(kept));
-        _endLength = kept + added.Length;
+        added.CopyTo(_tail.AsSpan(kept));
+        _tailLength = kept + added.Length;
     }
 
-    private void Take(ReadOnlySpan<byte> printed)
+    private void AppendLines(ReadOnlySpan<byte> printed)
     {
         var stamp = Encoding.ASCII.GetBytes(time.GetUtcNow().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z '", CultureInfo.InvariantCulture));
         while (!printed.IsEmpty)
         {
-            var room = printed[..Math.Min(printed.Length, LineBytesMax - _length)];
-            var end = room.IndexOf((byte)'\n');
-            var part = end < 0 ? room : room[..end];
+            var chunk = printed[..Math.Min(printed.Length, LineBytesMax - _length)];
+            var end = chunk.IndexOf((byte)'\n');
+            var part = end < 0 ? chunk : chunk[..end];
             part.CopyTo(_line.AsSpan(_length));
             _length += part.Length;
             printed = printed[(end < 0 ? part.Length : end + 1)..];
@@ -107,8 +107,8 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
     /// <summary>Writes any pending output, terminating an unfinished line.</summary>
     public void Flush()
     {
-        CatchUp();
-        if (_length > 0) Take("\n"u8);
+        WriteSuppressedTail();
+        if (_length > 0) AppendLines("\n"u8);
     }
 
     public void Dispose() => _file?.Dispose();
@@ -135,7 +135,7 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
         try
         {
             _file ??= Open();
-            if (_file.Length + _pending.WrittenCount > FileBytesMax) Turn();
+            if (_file.Length + _pending.WrittenCount > FileBytesMax) Rotate();
             _file.Write(_pending.WrittenSpan);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -147,7 +147,7 @@ internal sealed class BoundedLog(string path, TimeProvider time) : IDisposable
         _pending.ResetWrittenCount();
     }
 
-    private void Turn()
+    private void Rotate()
     {
         _file?.Dispose();
         _file = null;

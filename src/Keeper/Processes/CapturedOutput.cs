@@ -28,7 +28,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
     public string Path { get; }
 
     /// <summary>A suffix for error messages that quotes the last line of output so far. Empty if there was no output.</summary>
-    public string LastWords
+    public string LastOutputSuffix
     {
         get
         {
@@ -47,35 +47,35 @@ internal sealed unsafe class CapturedOutput : IDisposable
     }
 
     /// <summary>Reads output until the given descriptor becomes readable. Blocks, so it needs a dedicated thread.</summary>
-    /// <param name="end">A pidfd from <see cref="Posix.OpenProcess"/>, which becomes readable when the process exits, or an eventfd from <see cref="Posix.OpenEvent"/>.</param>
-    public void ReadUntil(int end)
+    /// <param name="stopDescriptor">A pidfd from <see cref="Posix.OpenProcess"/>, which becomes readable when the process exits, or an eventfd from <see cref="Posix.OpenEventFd"/>.</param>
+    public void ReadUntil(int stopDescriptor)
     {
         var entries = stackalloc Posix.PollEntry[2];
-        entries[0] = new Posix.PollEntry { Descriptor = end, Events = Posix.PollIn };
+        entries[0] = new Posix.PollEntry { Descriptor = stopDescriptor, Events = Posix.PollIn };
         entries[1] = new Posix.PollEntry { Descriptor = _pipe, Events = Posix.PollIn };
         do
         {
-            entries[0].Returned = entries[1].Returned = 0;
+            entries[0].ReturnedEvents = entries[1].ReturnedEvents = 0;
             var isFlooded = IsFlooded;
             _ = Posix.Poll(entries, 2, isFlooded ? PauseMilliseconds : -1);
-            if (entries[1].Returned != 0) Drain();
-            else if (isFlooded) CatchUp();
+            if (entries[1].ReturnedEvents != 0) Drain();
+            else if (isFlooded) WriteSuppressedTail();
             if (isFlooded) Thread.Sleep(1);   // Let the pipe fill up, so that a flood does not occupy a whole CPU.
         }
-        while (entries[0].Returned == 0);
+        while (entries[0].ReturnedEvents == 0);
     }
 
     private bool IsFlooded
     {
         get
         {
-            lock (_gate) return _log.IsBehind;
+            lock (_gate) return _log.HasSuppressedOutput;
         }
     }
 
-    private void CatchUp()
+    private void WriteSuppressedTail()
     {
-        lock (_gate) _log.CatchUp();
+        lock (_gate) _log.WriteSuppressedTail();
     }
 
     /// <summary>Reads the available output without blocking and returns the number of bytes read.</summary>

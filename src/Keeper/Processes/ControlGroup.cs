@@ -7,18 +7,18 @@ namespace Membership.Keeper.Processes;
 /// <remarks>Creating one requires write access to the process's own cgroup. Root, <c>systemd --user</c> services and units with <c>Delegate=yes</c> have it. In most containers no process does.</remarks>
 internal sealed class ControlGroup
 {
-    private const string Members = "cgroup.procs";
-    private const string Kind = "cgroup2";
+    private const string ProcsFile = "cgroup.procs";
+    private const string FileSystemType = "cgroup2";
 
     /// <summary>The value that, written to <c>cgroup.procs</c>, moves the writing process itself.</summary>
-    private const string Itself = "0";
+    private const string CurrentProcess = "0";
 
     /// <summary>The cgroup2 mount point and the directory of this process's cgroup, or null if cgroup v2 is unavailable.</summary>
-    private static readonly (string Root, string Own)? Place = FindPlace();
+    private static readonly (string Root, string Own)? Hierarchy = FindHierarchy();
 
     /// <summary>The interval between removal attempts. A reaped process can remain in its cgroup for a moment.</summary>
-    private static readonly TimeSpan RemoveAgain = TimeSpan.FromMilliseconds(5);
-    private const int RemovalsMax = 40;
+    private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(5);
+    private const int RemovalAttemptsMax = 40;
 
     private ControlGroup(string path) => Path = path;
 
@@ -26,14 +26,14 @@ internal sealed class ControlGroup
     public string Path { get; }
 
     /// <summary>The cgroup's path relative to the mount point, by which any process on the host can find it.</summary>
-    public string Name => System.IO.Path.GetRelativePath(Place!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
+    public string Name => System.IO.Path.GetRelativePath(Hierarchy!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
 
     /// <summary>Whether the cgroup contains any process.</summary>
     /// <exception cref="IOException">The cgroup no longer exists.</exception>
     public bool IsPopulated => File.ReadLines(System.IO.Path.Combine(Path, "cgroup.events")).Contains("populated 1");
 
     /// <summary>Whether the cgroup contains any process. Unlike <see cref="IsPopulated"/>, it is false if the cgroup no longer exists.</summary>
-    public bool HasSomebody
+    public bool HasProcesses
     {
         get
         {
@@ -49,14 +49,14 @@ internal sealed class ControlGroup
     }
 
     /// <summary>Creates a cgroup below this process's own. Returns null if that is not possible.</summary>
-    /// <param name="kind">The name prefix, which identifies the cgroup's purpose.</param>
+    /// <param name="prefix">The name prefix, which identifies the cgroup's purpose.</param>
     /// <param name="id">An ID that is unique among this process's cgroups with that prefix.</param>
-    public static ControlGroup? TryMake(string kind, ulong id = 0)
+    public static ControlGroup? TryCreate(string prefix, ulong id = 0)
     {
-        if (Place is not var (_, own)) return null;
+        if (Hierarchy is not var (_, own)) return null;
         try
         {
-            var group = new ControlGroup(System.IO.Path.Combine(own, $"{kind}{Environment.ProcessId}-{id}"));
+            var group = new ControlGroup(System.IO.Path.Combine(own, $"{prefix}{Environment.ProcessId}-{id}"));
             Directory.CreateDirectory(group.Path);
             return group;
         }
@@ -67,42 +67,42 @@ internal sealed class ControlGroup
     }
 
     /// <summary>Returns the existing cgroup at a directory, or null if it no longer exists.</summary>
-    public static ControlGroup? Find(string? path) => path is not null && File.Exists(System.IO.Path.Combine(path, Members)) ? new ControlGroup(path) : null;
+    public static ControlGroup? Find(string? path) => path is not null && File.Exists(System.IO.Path.Combine(path, ProcsFile)) ? new ControlGroup(path) : null;
 
     /// <summary>Returns the cgroup with a name supplied by another process, or null if there is none.</summary>
-    public static ControlGroup? Named(string name) =>
-        Place is var (root, _) && !name.Split('/').Contains("..") ? Find(System.IO.Path.Join(root, name)) : null;
+    public static ControlGroup? FindByName(string name) =>
+        Hierarchy is var (root, _) && !name.Split('/').Contains("..") ? Find(System.IO.Path.Join(root, name)) : null;
 
     /// <summary>Opens <c>cgroup.kill</c>. Writing 1 to it kills every process in the cgroup. Only a process permitted to do that can open it.</summary>
     /// <exception cref="IOException">The kernel is older than Linux 5.14.</exception>
     /// <exception cref="UnauthorizedAccessException">This process is not permitted to kill the cgroup.</exception>
-    public SafeFileHandle OpenKill() => File.OpenHandle(KillFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+    public SafeFileHandle OpenKillFile() => File.OpenHandle(KillFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
 
     /// <summary>The path of the cgroup's <c>cgroup.kill</c> file.</summary>
     public string KillFile => System.IO.Path.Combine(Path, "cgroup.kill");
 
     /// <summary>Runs a callback whose child processes start in this cgroup. Calls must not overlap, because the whole calling process temporarily joins the cgroup.</summary>
-    public T Start<T>(Func<T> start)
+    public T RunInside<T>(Func<T> start)
     {
-        var home = Place!.Value.Own;   // Resolve the original cgroup before leaving it. It exists, because this one is below it.
-        var isIn = TryEnter(Path);
+        var original = Hierarchy!.Value.Own;   // Resolve the original cgroup before leaving it. It exists, because this one is below it.
+        var hasEntered = TryEnter(Path);
         try
         {
             return start();
         }
         finally
         {
-            if (isIn) _ = TryEnter(home);
+            if (hasEntered) _ = TryEnter(original);
         }
     }
 
     /// <summary>Returns the PIDs in the cgroup and its descendants, excluding this process.</summary>
-    public IReadOnlyList<int> Processes()
+    public IReadOnlyList<int> ListProcessIds()
     {
         try
         {
-            var own = File.ReadLines(System.IO.Path.Combine(Path, Members)).Select(static line => int.Parse(line, CultureInfo.InvariantCulture));
-            return [.. own.Where(static process => process != Environment.ProcessId), .. Directory.GetDirectories(Path).SelectMany(static inner => new ControlGroup(inner).Processes())];
+            var own = File.ReadLines(System.IO.Path.Combine(Path, ProcsFile)).Select(static line => int.Parse(line, CultureInfo.InvariantCulture));
+            return [.. own.Where(static process => process != Environment.ProcessId), .. Directory.GetDirectories(Path).SelectMany(static inner => new ControlGroup(inner).ListProcessIds())];
         }
         catch (IOException)
         {
@@ -111,35 +111,35 @@ internal sealed class ControlGroup
     }
 
     /// <summary>Returns the cgroup's processes as keys that are safe against PID reuse.</summary>
-    public IReadOnlyList<ProcessKey> Keys()
+    public IReadOnlyList<ProcessKey> ListProcessKeys()
     {
-        var found = Processes().Select(ProcessEntry.Of).OfType<ProcessEntry>().ToList();
-        var still = Processes().ToHashSet();   // List again: a process that reused a PID in between is not in the cgroup.
+        var found = ListProcessIds().Select(ProcessEntry.Read).OfType<ProcessEntry>().ToList();
+        var still = ListProcessIds().ToHashSet();   // List again: a process that reused a PID in between is not in the cgroup.
         return [.. found.Where(entry => still.Contains(entry.Key.Id)).Select(static entry => entry.Key)];
     }
 
     /// <summary>Removes cgroups with the given prefix whose creating process no longer exists. Cgroups that still contain processes are kept.</summary>
     /// <param name="except">The directories of cgroups to keep because they are being adopted.</param>
-    public static void RemoveAbandoned(string kind, IReadOnlyCollection<string?> except)
+    public static void RemoveAbandoned(string prefix, IReadOnlyCollection<string?> except)
     {
-        if (Place is not var (_, own)) return;
-        foreach (var path in Directory.EnumerateDirectories(own, $"{kind}*"))
+        if (Hierarchy is not var (_, own)) return;
+        foreach (var path in Directory.EnumerateDirectories(own, $"{prefix}*"))
         {
-            var maker = System.IO.Path.GetFileName(path)[kind.Length..].Split('-')[0];
-            if (!except.Contains(path) && int.TryParse(maker, CultureInfo.InvariantCulture, out var process) && ProcessEntry.Of(process) is null) _ = new ControlGroup(path).TryRemove();
+            var creatorId = System.IO.Path.GetFileName(path)[prefix.Length..].Split('-')[0];
+            if (!except.Contains(path) && int.TryParse(creatorId, CultureInfo.InvariantCulture, out var process) && ProcessEntry.Read(process) is null) _ = new ControlGroup(path).TryRemove();
         }
     }
 
     /// <summary>Removes the cgroup, which should be empty, retrying briefly.</summary>
     public void Remove()
     {
-        for (var tries = 1; !TryRemove() && tries < RemovalsMax; tries++) Thread.Sleep(RemoveAgain);
+        for (var tries = 1; !TryRemove() && tries < RemovalAttemptsMax; tries++) Thread.Sleep(RemovalRetryInterval);
     }
 
     /// <inheritdoc cref="Remove"/>
     public async Task RemoveAsync()
     {
-        for (var tries = 1; !TryRemove() && tries < RemovalsMax; tries++) await Task.Delay(RemoveAgain);
+        for (var tries = 1; !TryRemove() && tries < RemovalAttemptsMax; tries++) await Task.Delay(RemovalRetryInterval);
     }
 
     /// <summary>Tries to remove the cgroup and its descendants. Returns false if it still contains processes.</summary>
@@ -161,7 +161,7 @@ internal sealed class ControlGroup
     {
         try
         {
-            File.WriteAllText(System.IO.Path.Combine(group, Members), Itself);
+            File.WriteAllText(System.IO.Path.Combine(group, ProcsFile), CurrentProcess);
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -170,16 +170,16 @@ internal sealed class ControlGroup
         }
     }
 
-    private static (string Root, string Own)? FindPlace()
+    private static (string Root, string Own)? FindHierarchy()
     {
         try
         {
             // mountinfo fields, see proc(5): ID, parent ID, device, root, mount point, options, "-", file system type, ...
-            var mount = File.ReadLines("/proc/self/mountinfo").Select(static line => line.Split(' ')).FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == Kind);
+            var mount = File.ReadLines("/proc/self/mountinfo").Select(static line => line.Split(' ')).FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == FileSystemType);
             var group = File.ReadLines("/proc/self/cgroup").FirstOrDefault(static line => line.StartsWith("0::/", StringComparison.Ordinal));
             if (mount is null || group is null) return null;
             var own = System.IO.Path.Join(mount[4], group["0::".Length..]);
-            return File.Exists(System.IO.Path.Combine(own, Members)) ? (mount[4], own) : null;
+            return File.Exists(System.IO.Path.Combine(own, ProcsFile)) ? (mount[4], own) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

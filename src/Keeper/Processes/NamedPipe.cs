@@ -10,10 +10,10 @@ internal static class NamedPipe
     /// <exception cref="ResourceException">The pipe cannot be created or opened.</exception>
     public static int Open(string path)
     {
-        if (Posix.MakePipe(path, Posix.OwnerFile) != 0 && Posix.Errno != Posix.Eexist) throw new ResourceException($"cannot create the pipe {path}: {Posix.Describe(Posix.Errno)}");
+        if (Posix.MakeFifo(path, Posix.OwnerFile) != 0 && Posix.Errno != Posix.Eexist) throw new ResourceException($"cannot create the pipe {path}: {Posix.Describe(Posix.Errno)}");
         var pipe = Posix.Open(path, Posix.ReadWrite | Posix.Nonblocking | Posix.CloseOnExec, 0);
         if (pipe < 0) throw new ResourceException($"cannot open the pipe {path}: {Posix.Describe(Posix.Errno)}");
-        Posix.Widen(pipe, BytesMax);
+        Posix.SetPipeCapacity(pipe, BytesMax);
         return pipe;
     }
 }

@@ -4,52 +4,52 @@ namespace Membership.Keeper.Processes;
 
 /// <summary>All processes that belong to one run of a resource or command. They are found by cgroup, by a marker in their environment, by session, and by ancestry.</summary>
 /// <remarks>Without a cgroup, a process escapes detection if it leaves its session, clears its environment and outlives its parents.</remarks>
-/// <param name="mark">An environment variable (NAME=VALUE) that is unique to this run.</param>
+/// <param name="marker">An environment variable (NAME=VALUE) that is unique to this run.</param>
 /// <param name="leader">The first and oldest process, which leads the session. Null if it is unknown.</param>
 /// <param name="group">The cgroup in which the processes were started, or null if cgroups are unavailable.</param>
-internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGroup? group)
+internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGroup? group)
 {
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan LastLook = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PollIntervalMax = TimeSpan.FromMilliseconds(100);
 
-    private readonly byte[] _mark = Encoding.UTF8.GetBytes(mark + '\0');
+    private readonly byte[] _marker = Encoding.UTF8.GetBytes(marker + '\0');
 
     /// <summary>The first process, which leads the session. Null if it is unknown.</summary>
     public ProcessKey? Leader => leader;
 
     /// <summary>Returns the family's processes that have not exited.</summary>
-    public IReadOnlyList<ProcessKey> Living()
+    public IReadOnlyList<ProcessKey> ListRunning()
     {
         var since = leader?.Start ?? 0;
-        var others = ProcessEntry.All().Where(entry => !entry.IsGone && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
-        var session = SessionOf(others);
-        var inGroup = group?.Processes().ToHashSet() ?? [];   // Read after the process list. A PID reused since then has a different start time.
+        var candidates = ProcessEntry.All().Where(entry => !entry.IsZombie && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
+        var session = FindSession(candidates);
+        var inGroup = group?.ListProcessIds().ToHashSet() ?? [];   // Read after the process list. A PID reused since then has a different start time.
         var members = new Dictionary<int, ProcessKey>();
-        foreach (var entry in others.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMark.IsOn(entry, _mark))) members.Add(entry.Key.Id, entry.Key);
-        while (others.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id)) is { Key.Id: > 0 } child) members.Add(child.Key.Id, child.Key);
+        foreach (var entry in candidates.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMark.HasMarker(entry, _marker))) members.Add(entry.Key.Id, entry.Key);
+        while (candidates.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id)) is { Key.Id: > 0 } child) members.Add(child.Key.Id, child.Key);
         return [.. members.Values];
     }
 
     /// <summary>Terminates the family's processes and waits until all have exited. Returns false if there were none.</summary>
-    /// <param name="asks">Whether to send SIGTERM first.</param>
-    /// <param name="isOver">Returns true once the grace period has ended and SIGKILL must be sent.</param>
-    /// <param name="meanwhile">Called on each polling round.</param>
-    public async Task<bool> EndAsync(bool asks, Func<bool> isOver, Action meanwhile)
+    /// <param name="sendSigterm">Whether to send SIGTERM first.</param>
+    /// <param name="shouldKill">Returns true once the grace period has ended and SIGKILL must be sent.</param>
+    /// <param name="onPoll">Called on each polling round.</param>
+    public async Task<bool> TerminateAsync(bool sendSigterm, Func<bool> shouldKill, Action onPoll)
     {
-        var pace = FirstLook;
-        var left = Living();
-        var hadSomebody = left.Count > 0;
-        if (asks) Signal(left, Posix.SignalTerminate);
-        while (left.Count > 0)
+        var interval = InitialPollInterval;
+        var remaining = ListRunning();
+        var hadProcesses = remaining.Count > 0;
+        if (sendSigterm) Signal(remaining, Posix.SignalTerminate);
+        while (remaining.Count > 0)
         {
-            if (isOver()) Signal(left, Posix.SignalKill);
-            meanwhile();
-            await Task.Delay(pace);
-            pace = pace * 2 < LastLook ? pace * 2 : LastLook;
-            left = Living();
+            if (shouldKill()) Signal(remaining, Posix.SignalKill);
+            onPoll();
+            await Task.Delay(interval);
+            interval = interval * 2 < PollIntervalMax ? interval * 2 : PollIntervalMax;
+            remaining = ListRunning();
         }
 
-        return hadSomebody;
+        return hadProcesses;
     }
 
     /// <summary>Sends a signal to each process, skipping any whose PID has been reused.</summary>
@@ -59,12 +59,12 @@ internal sealed class ProcessFamily(string mark, ProcessKey? leader, ControlGrou
         {
             var descriptor = Posix.OpenProcess(process.Id);
             if (descriptor < 0) continue;
-            if (ProcessEntry.Of(process.Id)?.Key == process) Posix.Signal(descriptor, signal);
+            if (ProcessEntry.Read(process.Id)?.Key == process) Posix.Signal(descriptor, signal);
             _ = Posix.Close(descriptor);
         }
     }
 
     /// <summary>Returns the leader's session ID, or null if the leader is unknown or its PID has been reused.</summary>
-    private int? SessionOf(List<ProcessEntry> others) =>
-        leader is { } first && !others.Any(entry => entry.Key.Id == first.Id && entry.Key != first) ? first.Id : null;
+    private int? FindSession(List<ProcessEntry> candidates) =>
+        leader is { } first && !candidates.Any(entry => entry.Key.Id == first.Id && entry.Key != first) ? first.Id : null;
 }

@@ -7,9 +7,9 @@ internal static class ProgramEnvironment
     private static readonly string[] Inherited = ["PATH", "HOME", "USER", "LANG", "TZ"];
 
     /// <summary>Returns the environment as NAME=VALUE strings.</summary>
-    /// <param name="more">Variables from the resource's settings. They override inherited ones.</param>
-    /// <param name="mark">The marker variable that identifies the resource's processes.</param>
-    public static IReadOnlyList<string> Of(IReadOnlyDictionary<string, string>? more, string mark)
+    /// <param name="overrides">Variables from the resource's settings. They override inherited ones.</param>
+    /// <param name="marker">The marker variable that identifies the resource's processes.</param>
+    public static IReadOnlyList<string> Build(IReadOnlyDictionary<string, string>? overrides, string marker)
     {
         var variables = new Dictionary<string, string>();
         foreach (var name in Inherited)
@@ -17,7 +17,7 @@ internal static class ProgramEnvironment
             if (Environment.GetEnvironmentVariable(name) is { } value) variables[name] = value;
         }
 
-        foreach (var (name, value) in more ?? new Dictionary<string, string>()) variables[name] = value;
-        return [.. variables.Select(variable => $"{variable.Key}={variable.Value}"), mark];
+        foreach (var (name, value) in overrides ?? new Dictionary<string, string>()) variables[name] = value;
+        return [.. variables.Select(variable => $"{variable.Key}={variable.Value}"), marker];
     }
 }

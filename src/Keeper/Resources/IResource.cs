@@ -2,43 +2,43 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The operations that one resource type performs on the node. <see cref="Holding"/> decides when to call them.</summary>
-/// <remarks>Calls are sequential, except that <see cref="LetGo"/> may be called at any time from another thread.</remarks>
+/// <summary>The operations that one resource type performs on the node. <see cref="ResourceSupervisor"/> decides when to call them.</summary>
+/// <remarks>Calls are sequential, except that <see cref="ForceStop"/> may be called at any time from another thread.</remarks>
 internal interface IResource
 {
     /// <summary>The interval between health checks, or null if the resource has no health check.</summary>
     TimeSpan? CheckInterval { get; }
 
     /// <summary>The start timeout. If no health check has succeeded by then, the start has failed.</summary>
-    TimeSpan StartLimit { get; }
+    TimeSpan StartTimeout { get; }
 
     /// <summary>Completes with a reason when the resource stops unexpectedly.</summary>
     Task<string> Ended { get; }
 
     /// <summary>The main process, which a restarted keeper needs to adopt the resource. Null if the hold record is sufficient.</summary>
-    ProcessKey? Trace { get; }
+    ProcessKey? MainProcess { get; }
 
     /// <summary>Whether the service already reported running before the start. Persisted for the next keeper. See <see cref="StopAttempt.RanBeforeStart"/>.</summary>
     bool RanBeforeStart => false;
 
-    /// <summary>Starts the resource. It must refuse to start after <see cref="LetGo"/> has been called.</summary>
+    /// <summary>Starts the resource. It must refuse to start after <see cref="ForceStop"/> has been called.</summary>
     /// <exception cref="ResourceException">The resource cannot be started.</exception>
     Task StartAsync(CancellationToken cancellationToken);
 
     /// <summary>Adopts a resource that a previous keeper started. If it is no longer intact, <see cref="Ended"/> completes.</summary>
-    void Adopt(ProcessKey? trace);
+    void Adopt(ProcessKey? mainProcess);
 
     /// <summary>Runs one health check.</summary>
-    Task<HealthFinding> CheckAsync(CancellationToken cancellationToken);
+    Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken);
 
     /// <summary>Waits for the check interval, or less if something suggests that an earlier check is worthwhile.</summary>
-    Task RestAsync(TimeSpan time, CancellationToken cancellationToken) => Task.Delay(time, cancellationToken);
+    Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) => Task.Delay(interval, cancellationToken);
 
     /// <summary>A description of another host's claim to the resource's address, or null if there is none. Thread-safe.</summary>
-    string? Rival => null;
+    string? AddressConflict => null;
 
     /// <summary>Registers a callback for when another host claims the resource's address. Thread-safe.</summary>
-    void OnRival(Action came)
+    void OnAddressConflict(Action callback)
     {
     }
 
@@ -48,11 +48,11 @@ internal interface IResource
     }
 
     /// <summary>Whether the node meets the prerequisites (link, interface, program), as far as that can be checked without a start. Thread-safe, and valid after the stop too.</summary>
-    bool IsPossible { get; }
+    bool HasPrerequisites { get; }
 
     /// <summary>Stops the resource completely, also after a failed start. Anything still running after the timeout is killed. If it throws, it is called again.</summary>
-    Task StopAsync(TimeSpan limit);
+    Task StopAsync(TimeSpan timeout);
 
     /// <summary>Forces the resource to stop because the lease has expired. Must not block.</summary>
-    void LetGo();
+    void ForceStop();
 }

@@ -11,19 +11,19 @@ internal enum ServiceState
     Stopped,
 
     /// <summary>The service is being started or stopped.</summary>
-    Changing,
+    Transitioning,
 
     /// <summary>The service has exited, and its service manager is about to restart it.</summary>
-    ComingBack,
+    Restarting,
 
     Running,
 }
 
 /// <summary>The result of a service status query.</summary>
-/// <param name="Said">A predicate to follow the service's name in a message, such as <c>is failed (exit-code)</c>.</param>
+/// <param name="Description">A predicate to follow the service's name in a message, such as <c>is failed (exit-code)</c>.</param>
 /// <param name="Restarts">The number of automatic restarts by the service manager since the last explicit start.</param>
-/// <param name="Waits">Whether the service manager has a job for the service that is queued behind another job.</param>
-internal sealed record ServiceAnswer(ServiceState State, string Said, int Restarts = 0, bool Waits = false);
+/// <param name="HasQueuedJob">Whether the service manager has a job for the service that is queued behind another job.</param>
+internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0, bool HasQueuedJob = false);
 
 /// <summary>Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.</summary>
 internal interface IService
@@ -32,25 +32,25 @@ internal interface IService
     string Name { get; }
 
     /// <summary>The command that starts the service and exits when it has started.</summary>
-    IReadOnlyList<string> Start { get; }
+    IReadOnlyList<string> StartCommand { get; }
 
     /// <summary>The command that stops the service and exits when it has stopped.</summary>
-    IReadOnlyList<string> Stop { get; }
+    IReadOnlyList<string> StopCommand { get; }
 
     /// <summary>The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.</summary>
-    IReadOnlyList<string>? StopAtOnce { get; }
+    IReadOnlyList<string>? ImmediateStopCommand { get; }
 
-    IReadOnlyList<string> Status { get; }
+    IReadOnlyList<string> StatusCommand { get; }
 
     /// <summary>The systemd unit that may be running the service, whoever started it. Null if there can be none.</summary>
     string? Unit { get; }
 
     /// <summary>Returns the commands to use once the service is known to run as a systemd unit.</summary>
     /// <param name="parts">The units that run on behalf of this one, if it has no process of its own.</param>
-    IService BySystemd(IReadOnlyList<string> parts);
+    IService AsSystemdUnit(IReadOnlyList<string> parts);
 
     /// <summary>Whether a "stopped" status right after the start is final. If false, the service may still be coming up.</summary>
-    bool KnowsItsEnd { get; }
+    bool HasReliableStatus { get; }
 
     /// <summary>Whether the program that starts the service exists on this node.</summary>
     bool IsInstalled { get; }
@@ -58,10 +58,10 @@ internal interface IService
     /// <summary>Environment variables in addition to those that every program gets.</summary>
     IReadOnlyDictionary<string, string>? Environment { get; }
 
-    /// <summary>Parses the exit status and output of the <see cref="Status"/> command.</summary>
-    ServiceAnswer Read(ExitStatus how, string text);
+    /// <summary>Parses the exit status and output of the <see cref="StatusCommand"/> command.</summary>
+    ServiceStatus ParseStatus(ExitStatus exitStatus, string text);
 
     /// <summary>Decides whether the service is stopped, after its stop command has exited.</summary>
-    /// <param name="ask">Runs the <see cref="Status"/> command.</param>
-    Task<ServiceAnswer> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceAnswer>> ask) => ask();
+    /// <param name="queryStatus">Runs the <see cref="StatusCommand"/> command.</param>
+    Task<ServiceStatus> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceStatus>> queryStatus) => queryStatus();
 }

@@ -11,104 +11,104 @@ namespace Membership.Keeper.Resources;
 internal sealed class IpResource : IResource
 {
     /// <summary>The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the address a little longer.</summary>
-    private static readonly TimeSpan[] Repetitions = [TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5), TimeSpan.FromSeconds(6)];
+    private static readonly TimeSpan[] AnnouncementDelays = [TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5), TimeSpan.FromSeconds(6)];
 
     /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
-    private static readonly TimeSpan Refresh = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.</summary>
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="AnswerLimit"/>.</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(50);
+    /// <summary>How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.</summary>
+    private static readonly TimeSpan ProbeReplyTimeout = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ProbeRetryInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The longest wait for the previous owner to release the address. No timing profile has a longer lease.</summary>
-    private static readonly TimeSpan PatienceMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PreviousOwnerWaitMax = TimeSpan.FromSeconds(5);
 
     /// <summary>The interval between announcements during an address conflict, so that two competing hosts do not flood the network.</summary>
-    private static readonly TimeSpan InsistPace = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DefendInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
-    private static readonly TimeSpan LookPace = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ConflictProbeInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="InsistPace"/>.</summary>
-    private static readonly TimeSpan SoonOver = TimeSpan.FromMinutes(1);
+    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="DefendInterval"/>.</summary>
+    private static readonly TimeSpan FastProbeDuration = TimeSpan.FromMinutes(1);
 
     /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
-    private static readonly TimeSpan ClaimedFor = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RemovalPace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ConflictReportDuration = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly IPAddress _address;
     private int _prefixLength;         // If not configured, 0 until the interface is known.
     private readonly string? _interface;
-    private readonly Cards _cards;
-    private readonly LeasedGuard _guard;
-    private readonly Segments _segments;
-    private readonly Action<string> _say;
-    private readonly CancellationTokenSource _over = new();
+    private readonly InterfaceMonitor _interfaces;
+    private readonly AddressGuardHandle _guard;
+    private readonly SegmentListenerPool _segments;
+    private readonly Action<string> _log;
+    private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _mustAnnounce = new(0);
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Neighbours? _neighbours;   // Null if the interface has no MAC address.
-    private NetworkCard? _card;        // Set once the address may be configured on it.
+    private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
+    private HostInterface? _nic;        // Set once the address may be configured on it.
     private bool _isGuarded;
     private volatile Claim? _claim;    // The latest claim by another host.
-    private Action _rivalCame = static () => { };
+    private Action _onConflict = static () => { };
     private Task _work = Task.CompletedTask;
 
-    private sealed record Claim(string By, long At);
+    private sealed record Claim(string Mac, long At);
 
-    /// <param name="cards">The host's network interfaces.</param>
+    /// <param name="interfaces">The host's network interfaces.</param>
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     /// <param name="segments">The shared sockets for announcing addresses and detecting conflicts.</param>
-    /// <param name="say">Writes a message to the keeper's log.</param>
-    public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, Cards cards, Func<IPAddress, LeasedGuard> guard, Segments segments, Action<string> say)
+    /// <param name="log">Writes a message to the keeper's log.</param>
+    public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, InterfaceMonitor interfaces, Func<IPAddress, AddressGuardHandle> guard, SegmentListenerPool segments, Action<string> log)
     {
         (_address, _prefixLength, _interface) = settings;
-        (_cards, _guard, _segments, _say) = (cards, guard(_address), segments, say);
+        (_interfaces, _guard, _segments, _log) = (interfaces, guard(_address), segments, log);
     }
 
     public TimeSpan? CheckInterval => null;
 
-    public TimeSpan StartLimit => TimeSpan.MaxValue;
+    public TimeSpan StartTimeout => TimeSpan.MaxValue;
 
     public Task<string> Ended => _ended.Task;
 
-    public ProcessKey? Trace => null;
+    public ProcessKey? MainProcess => null;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var card = FindCard();
-        if (!_cards.HasCarrier(card)) throw new ResourceException($"interface {card.Name} has no carrier (link down)");
-        NetworkRights.Expect();
+        var nic = FindInterface();
+        if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} has no carrier (link down)");
+        NetworkCapabilities.Require();
         // Check this before installing the guard, which would otherwise block one of the host's own addresses.
-        if (_cards.Owner(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
-        OpenNeighbours(card);
+        if (_interfaces.FindOwner(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
+        OpenNeighbours(nic);
         // Install the guard before adding the address, which must never pass traffic unguarded.
-        Send(neighbours => neighbours.Ask());
-        var answers = Task.Delay(_neighbours is null ? TimeSpan.Zero : AnswerTime, cancellationToken);
-        await _guard.MakeAsync();
+        Send(neighbours => neighbours.SendProbe());
+        var replyWait = Task.Delay(_neighbours is null ? TimeSpan.Zero : ProbeReplyTimeout, cancellationToken);
+        await _guard.InstallAsync();
         _isGuarded = true;
-        await answers;
-        await OthersAreSilentAsync(card, cancellationToken);
-        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease expired before the address could be added");
-        if (_cards.Add(card, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {card.Name}: {Posix.Describe(errno)}");
-        _card = card;
-        if (_guard.RestMilliseconds == 0) throw new ResourceException("the lease expired before the address became active");
+        await replyWait;
+        await WaitUntilAddressFreeAsync(nic, cancellationToken);
+        if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address could be added");
+        if (_interfaces.Add(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Posix.Describe(errno)}");
+        _nic = nic;
+        if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address became active");
         Send(neighbours => neighbours.Announce());   // Announce immediately: until then, clients send to the previous owner.
-        Keep(card, TimeProvider.System.GetTimestamp());
+        StartMonitoring(nic, TimeProvider.System.GetTimestamp());
     }
 
-    public void Adopt(ProcessKey? trace)
+    public void Adopt(ProcessKey? mainProcess)
     {
         _isGuarded = true;
         try
         {
-            var card = _card = FindCard();
-            OpenNeighbours(card);
+            var nic = _nic = FindInterface();
+            OpenNeighbours(nic);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
-            if (_cards.Has(card, _address) && _cards.Amend(card, _address, _prefixLength) == 0) Keep(card, takenAt: null);
-            else _ended.TrySetResult($"{_address} is no longer configured on {card.Name}");
+            if (_interfaces.HasAddress(nic, _address) && _interfaces.Update(nic, _address, _prefixLength) == 0) StartMonitoring(nic, takenAt: null);
+            else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
         }
         catch (ResourceException e)
         {
@@ -116,24 +116,24 @@ internal sealed class IpResource : IResource
         }
     }
 
-    public Task<HealthFinding> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthFinding.Works);
+    public Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
-    public string? Rival => _claim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ClaimedFor ? $"address conflict: {claim.By} also claims {_address}" : null;
+    public string? AddressConflict => _claim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration ? $"address conflict: {claim.Mac} also claims {_address}" : null;
 
-    public void OnRival(Action came) => _rivalCame = came;
+    public void OnAddressConflict(Action callback) => _onConflict = callback;
 
     public void Announce()
     {
         if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
     }
 
-    public bool IsPossible
+    public bool HasPrerequisites
     {
         get
         {
             try
             {
-                return _cards.HasCarrier(FindCard()) && _cards.Owner(_address) is null;
+                return _interfaces.HasCarrier(FindInterface()) && _interfaces.FindOwner(_address) is null;
             }
             catch (ResourceException)
             {
@@ -142,14 +142,14 @@ internal sealed class IpResource : IResource
         }
     }
 
-    public async Task StopAsync(TimeSpan limit)
+    public async Task StopAsync(TimeSpan timeout)
     {
         // Remove the address as late as possible: clients see an outage from then until the next node has it.
-        await _over.CancelAsync();
+        await _stopping.CancelAsync();
         await _work;
-        if (_card is { } card)
+        if (_nic is { } nic)
         {
-            while (_cards.Remove(card, _address, _prefixLength) is not (0 or Posix.Eaddrnotavail or Posix.Enodev)) await Task.Delay(RemovalPace);
+            while (_interfaces.Remove(nic, _address, _prefixLength) is not (0 or Posix.Eaddrnotavail or Posix.Enodev)) await Task.Delay(RemovalRetryInterval);
         }
 
         if (_isGuarded) await _guard.RemoveAsync();
@@ -157,52 +157,52 @@ internal sealed class IpResource : IResource
     }
 
     /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
-    public void LetGo() => _guard.LetGo();
+    public void ForceStop() => _guard.MarkExpired();
 
-    private NetworkCard FindCard()
+    private HostInterface FindInterface()
     {
-        var card = _interface is null ? _cards.Towards(_address) : _cards.Named(_interface);
-        if (_prefixLength == 0) _prefixLength = _cards.PrefixLengthOf(card, _address);
-        return card;
+        var nic = _interface is null ? _interfaces.GetByRoute(_address) : _interfaces.GetByName(_interface);
+        if (_prefixLength == 0) _prefixLength = _interfaces.GetPrefixLength(nic, _address);
+        return nic;
     }
 
-    private void OpenNeighbours(NetworkCard card)
+    private void OpenNeighbours(HostInterface nic)
     {
         try
         {
-            if (card.Hardware.Length > 0) _neighbours = new Neighbours(_segments, card, _address);
+            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_segments, nic, _address);
         }
         catch (SocketException e)
         {
-            throw new ResourceException($"cannot listen for ARP or neighbour discovery messages on {card.Name}: {e.Message}");
+            throw new ResourceException($"cannot listen for ARP or neighbour discovery messages on {nic.Name}: {e.Message}");
         }
     }
 
     /// <summary>Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond after a suspend and resume.</summary>
-    private async Task OthersAreSilentAsync(NetworkCard card, CancellationToken cancellationToken)
+    private async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
     {
         if (_neighbours is not { } neighbours) return;
-        var began = TimeProvider.System.GetTimestamp();
-        var lease = TimeSpan.FromMilliseconds(_guard.RestMilliseconds);
-        var patience = lease < PatienceMax ? lease : PatienceMax;
-        for (var isFirst = true; neighbours.Claimant() is { } claimant; isFirst = false)
+        var startedAt = TimeProvider.System.GetTimestamp();
+        var lease = TimeSpan.FromMilliseconds(_guard.RemainingMilliseconds);
+        var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
+        for (var isFirst = true; neighbours.TakeClaimant() is { } claimant; isFirst = false)
         {
-            if (TimeProvider.System.GetElapsedTime(began) > patience) throw IsTaken(card, claimant);
-            if (isFirst) _say($"{_address} is still in use by {claimant} on {card.Name}; waiting up to {patience.TotalSeconds:0.#} s for that host to release it");
-            Send(each => each.Ask());
-            await Task.Delay(AskAgain, cancellationToken);
+            if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
+            if (isFirst) _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to release it");
+            Send(each => each.SendProbe());
+            await Task.Delay(ProbeRetryInterval, cancellationToken);
         }
     }
 
-    private ResourceException IsTaken(NetworkCard card, string claimant) =>
-        new($"address conflict: {_address} is already in use on the network of {card.Name} by host {claimant}. Remove it from that host, or choose another address");
+    private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
+        new($"address conflict: {_address} is already in use on the network of {nic.Name} by host {claimant}. Remove it from that host, or choose another address");
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
-    private void Keep(NetworkCard card, long? takenAt) => _work = Task.WhenAll(
-        Task.Run(() => RunAsync(() => _guard.KeepOpenAsync(_over.Token))),
-        Task.Run(() => RunAsync(() => WatchCardAsync(card))),
+    private void StartMonitoring(HostInterface nic, long? takenAt) => _work = Task.WhenAll(
+        Task.Run(() => RunAsync(() => _guard.ThrowOnFailureAsync(_stopping.Token))),
+        Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
         Task.Run(() => RunAsync(AnnounceAsync)),
-        Task.Run(() => RunAsync(() => WatchOthersAsync(card, takenAt))));
+        Task.Run(() => RunAsync(() => WatchConflictsAsync(nic, takenAt))));
 
     private async Task RunAsync(Func<Task> work)
     {
@@ -224,89 +224,89 @@ internal sealed class IpResource : IResource
         }
     }
 
-    private async Task WatchCardAsync(NetworkCard card)
+    private async Task WatchInterfaceAsync(HostInterface nic)
     {
         while (true)
         {
-            await _cards.LostAsync(card, _address, _over.Token);
-            if (!_cards.HasCarrier(card)) throw new ResourceException($"interface {card.Name} lost its carrier (link down)");
-            PutBack(card);
-            await Task.Delay(RemovalPace, _over.Token);   // Avoid a busy loop if something keeps removing the address.
+            await _interfaces.WaitForLossAsync(nic, _address, _stopping.Token);
+            if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} lost its carrier (link down)");
+            RestoreAddress(nic);
+            await Task.Delay(RemovalRetryInterval, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
         }
     }
 
     /// <summary>Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard stayed in place.</summary>
-    private void PutBack(NetworkCard card)
+    private void RestoreAddress(HostInterface nic)
     {
-        if (_guard.RestMilliseconds == 0) throw new ResourceException($"another program removed it from {card.Name}");
-        if (_cards.Add(card, _address, _prefixLength) is not (0 or Posix.Eexist) and var errno) throw new ResourceException($"another program removed it from {card.Name}, and it cannot be restored: {Posix.Describe(errno)}");
+        if (_guard.RemainingMilliseconds == 0) throw new ResourceException($"another program removed it from {nic.Name}");
+        if (_interfaces.Add(nic, _address, _prefixLength) is not (0 or Posix.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Posix.Describe(errno)}");
         Announce();
-        _say($"restored {_address} after another program removed it from {card.Name}");
+        _log($"restored {_address} after another program removed it from {nic.Name}");
     }
 
     private async Task AnnounceAsync()
     {
-        for (var said = 0; ; said++)
+        for (var announcements = 0; ; announcements++)
         {
-            if (await _mustAnnounce.WaitAsync(said < Repetitions.Length ? Repetitions[said] : Refresh, _over.Token))
+            if (await _mustAnnounce.WaitAsync(announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : RefreshInterval, _stopping.Token))
             {
-                said = -1;
-                Send(static neighbours => neighbours.Ask());   // A conflicting host replies to the probe, which starts the conflict handling.
+                announcements = -1;
+                Send(static neighbours => neighbours.SendProbe());   // A conflicting host replies to the probe, which starts the conflict handling.
             }
 
-            Tell();
+            AnnounceIfLeased();
         }
     }
 
     /// <summary>Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using that host even after it releases the address.</summary>
-    private async Task WatchOthersAsync(NetworkCard card, long? takenAt)
+    private async Task WatchConflictsAsync(HostInterface nic, long? takenAt)
     {
         if (_neighbours is not { } neighbours) return;
         while (true)
         {
-            var claimant = await neighbours.NextClaimantAsync(_over.Token);
-            if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < AnswerLimit) throw IsTaken(card, claimant);
-            Tell();
-            if (await OutlastAsync(neighbours, claimant)) Announce();
-            else await Task.Delay(InsistPace, _over.Token);   // The host claims the address but ignores probes, and may keep doing so.
+            var claimant = await neighbours.NextClaimantAsync(_stopping.Token);
+            if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
+            AnnounceIfLeased();
+            if (await DefendAddressAsync(neighbours, claimant)) Announce();
+            else await Task.Delay(DefendInterval, _stopping.Token);   // The host claims the address but ignores probes, and may keep doing so.
         }
     }
 
     /// <summary>Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.</summary>
-    private async Task<bool> OutlastAsync(Neighbours neighbours, string claimant)
+    private async Task<bool> DefendAddressAsync(NeighbourChannel neighbours, string claimant)
     {
-        var began = TimeProvider.System.GetTimestamp();
-        var told = began;
-        for (var hasAnswered = false; ; hasAnswered = true)
+        var startedAt = TimeProvider.System.GetTimestamp();
+        var announcedAt = startedAt;
+        for (var hasReplied = false; ; hasReplied = true)
         {
-            NoteRival(claimant);
-            Send(each => each.Ask(claimant));
-            await Task.Delay(TimeProvider.System.GetElapsedTime(began) < SoonOver ? LookPace : InsistPace, _over.Token);
-            if (neighbours.Claimant() is not { } again) return hasAnswered;
+            RecordConflict(claimant);
+            Send(each => each.SendProbe(claimant));
+            await Task.Delay(TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : DefendInterval, _stopping.Token);
+            if (neighbours.TakeClaimant() is not { } again) return hasReplied;
             claimant = again;
-            if (TimeProvider.System.GetElapsedTime(told) < InsistPace) continue;
-            Tell();
-            told = TimeProvider.System.GetTimestamp();
+            if (TimeProvider.System.GetElapsedTime(announcedAt) < DefendInterval) continue;
+            AnnounceIfLeased();
+            announcedAt = TimeProvider.System.GetTimestamp();
         }
     }
 
-    private void NoteRival(string claimant)
+    private void RecordConflict(string claimant)
     {
-        var isNew = Rival is null;
+        var isNew = AddressConflict is null;
         _claim = new Claim(claimant, TimeProvider.System.GetTimestamp());
         if (!isNew) return;
-        _say($"address conflict: {_address} is active on this node, but {claimant} also claims it; announcing it repeatedly until that host stops");
-        _rivalCame();
+        _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; announcing it repeatedly until that host stops");
+        _onConflict();
     }
 
-    private void Tell()
+    private void AnnounceIfLeased()
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another node.
-        if (_guard.RestMilliseconds > 0) Send(neighbours => neighbours.Announce());
+        if (_guard.RemainingMilliseconds > 0) Send(neighbours => neighbours.Announce());
     }
 
-    /// <summary>Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchCardAsync"/> reports that.</summary>
-    private void Send(Action<Neighbours> send)
+    /// <summary>Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchInterfaceAsync"/> reports that.</summary>
+    private void Send(Action<NeighbourChannel> send)
     {
         try
         {
@@ -314,7 +314,7 @@ internal sealed class IpResource : IResource
         }
         catch (SocketException e)
         {
-            _say($"cannot send a probe or announcement for {_address}: {e.Message}");
+            _log($"cannot send a probe or announcement for {_address}: {e.Message}");
         }
     }
 }

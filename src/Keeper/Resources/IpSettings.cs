@@ -12,9 +12,9 @@ internal sealed record IpSettings(string Address, string? Interface = null)
     /// <exception cref="ResourceException">The settings are invalid. The message describes the error.</exception>
     public static (IPAddress Address, int PrefixLength, string? Interface) Parse(string text)
     {
-        var settings = new SettingsText("address").Read(text, SettingsJsonContext.Default.IpSettings);
-        if (!settings.Address.Contains('/') && IPAddress.TryParse(settings.Address, out var alone)) return (alone, 0, settings.Interface);
-        if (settings.Address.Split('/') is [var plain, var length] && IPAddress.TryParse(plain, out var address)
+        var settings = new SettingsReader("address").Read(text, SettingsJsonContext.Default.IpSettings);
+        if (!settings.Address.Contains('/') && IPAddress.TryParse(settings.Address, out var withoutPrefix)) return (withoutPrefix, 0, settings.Interface);
+        if (settings.Address.Split('/') is [var addressText, var length] && IPAddress.TryParse(addressText, out var address)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefixLength) && prefixLength > 0 && prefixLength <= 8 * address.GetAddressBytes().Length)
             return (address, prefixLength, settings.Interface);
         throw new ResourceException($"{settings.Address} is not a valid IP address; expected a value such as 10.0.0.100/24");

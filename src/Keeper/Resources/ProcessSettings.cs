@@ -19,18 +19,18 @@ internal sealed record ProcessSettings(
     int CheckTimeoutMs = 10_000,
     int StartTimeoutMs = 60_000)
 {
-    private static readonly SettingsText Text = new("process");
+    private static readonly SettingsReader Reader = new("process");
 
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static ProcessSettings Parse(string text)
     {
-        var settings = Text.Read(text, SettingsJsonContext.Default.ProcessSettings);
-        Text.Expect(settings.Command is [['/', ..], ..], "command must begin with the absolute path of a program");
-        Text.Expect(settings.Check is null or [['/', ..], ..], "check must begin with the absolute path of a program");
-        Text.Expect(settings.Directory is ['/', ..], "directory must be an absolute path");
-        Text.Expect(settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
-        Text.ExpectPassable(settings.Environment, settings.Command.Concat(settings.Check ?? []).Append(settings.Directory));
+        var settings = Reader.Read(text, SettingsJsonContext.Default.ProcessSettings);
+        Reader.Require(settings.Command is [['/', ..], ..], "command must begin with the absolute path of a program");
+        Reader.Require(settings.Check is null or [['/', ..], ..], "check must begin with the absolute path of a program");
+        Reader.Require(settings.Directory is ['/', ..], "directory must be an absolute path");
+        Reader.Require(settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
+        Reader.RequireValidForExec(settings.Environment, settings.Command.Concat(settings.Check ?? []).Append(settings.Directory));
         return settings;
     }
 }

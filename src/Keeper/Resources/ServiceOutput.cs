@@ -5,28 +5,28 @@ namespace Membership.Keeper.Resources;
 /// <summary>The output pipes of a service: one for status query results, and one that feeds its log, even long after the start command has exited.</summary>
 internal sealed unsafe class ServiceOutput : IDisposable
 {
-    private readonly int _end = Posix.OpenEvent(0, Posix.CloseOnExec);
+    private readonly int _stopEvent = Posix.OpenEventFd(0, Posix.CloseOnExec);
     private readonly Thread _reader;
 
     public ServiceOutput(CapturedOutput log)
     {
-        (Log, Answers) = (log, new AnswerPipe($"{log.Path}.answer"));
-        _reader = new Thread(() => Log.ReadUntil(_end), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
+        (Log, Queries) = (log, new CommandOutputPipe($"{log.Path}.answer"));
+        _reader = new Thread(() => Log.ReadUntil(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
         _reader.Start();
     }
 
     public CapturedOutput Log { get; }
 
-    public AnswerPipe Answers { get; }
+    public CommandOutputPipe Queries { get; }
 
     /// <summary>Closes the log and deletes the pipes.</summary>
     public void Dispose()
     {
         var one = 1UL;
-        _ = Posix.Write(_end, &one, sizeof(ulong));
+        _ = Posix.Write(_stopEvent, &one, sizeof(ulong));
         _reader.Join();
-        _ = Posix.Close(_end);
+        _ = Posix.Close(_stopEvent);
         Log.Dispose();
-        Answers.Dispose();
+        Queries.Dispose();
     }
 }

@@ -2,7 +2,7 @@ namespace Membership.Keeper.Resources;
 
 /// <summary>The health check interval and the timeouts of a service, in milliseconds.</summary>
 /// <remarks>The properties are settable because the generated JSON reader would overwrite the defaults of absent init-only properties with zero.</remarks>
-internal abstract record ServiceTimes
+internal abstract record ServiceTimeouts
 {
     /// <summary>The interval between status queries, in milliseconds.</summary>
     public int CheckIntervalMs { get; set; } = 10_000;
@@ -15,28 +15,28 @@ internal abstract record ServiceTimes
 
     /// <summary>Checks that the interval and the timeouts are positive.</summary>
     /// <exception cref="ResourceException">A value is invalid.</exception>
-    public void Check() => Text.Expect(CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
+    public void Validate() => Reader.Require(CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
 
-    protected static SettingsText Text { get; } = new("service");
+    protected static SettingsReader Reader { get; } = new("service");
 }
 
 /// <summary>The settings of a <c>systemd</c> resource.</summary>
 /// <param name="Unit">The unit name with its suffix, such as nginx.service.</param>
-internal sealed record SystemdSettings(string Unit) : ServiceTimes
+internal sealed record SystemdSettings(string Unit) : ServiceTimeouts
 {
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static SystemdSettings Parse(string text)
     {
-        var settings = Text.Read(text, SettingsJsonContext.Default.SystemdSettings);
-        settings.Check();
-        Text.Expect(settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit must be a valid systemd unit name");
+        var settings = Reader.Read(text, SettingsJsonContext.Default.SystemdSettings);
+        settings.Validate();
+        Reader.Require(settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit must be a valid systemd unit name");
         return settings;
     }
 }
 
 /// <summary>The settings of a <c>script</c> resource.</summary>
-/// <param name="Script">The script's absolute path, or a name to search for in <see cref="ScriptService.Places"/>.</param>
+/// <param name="Script">The script's absolute path, or a name to search for in <see cref="ScriptService.SearchPaths"/>.</param>
 /// <param name="Arguments">The arguments to pass before the action.</param>
 /// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
 /// <param name="StatusIsText">If true, the status is read from the script's output, as in heartbeat. If false, it is the exit code, as for an init script.</param>
@@ -48,16 +48,16 @@ internal sealed record ScriptSettings(
     IReadOnlyDictionary<string, string>? Environment = null,
     bool StatusIsText = false,
     bool Monitor = true,
-    bool ConfirmsStop = false) : ServiceTimes
+    bool ConfirmsStop = false) : ServiceTimeouts
 {
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static ScriptSettings Parse(string text)
     {
-        var settings = Text.Read(text, SettingsJsonContext.Default.ScriptSettings);
-        settings.Check();
-        Text.Expect(settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')), "script must be an absolute path or a name without a slash");
-        Text.ExpectPassable(settings.Environment, (settings.Arguments ?? []).Append(settings.Script));
+        var settings = Reader.Read(text, SettingsJsonContext.Default.ScriptSettings);
+        settings.Validate();
+        Reader.Require(settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')), "script must be an absolute path or a name without a slash");
+        Reader.RequireValidForExec(settings.Environment, (settings.Arguments ?? []).Append(settings.Script));
         return settings;
     }
 }

@@ -14,7 +14,7 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
         ["sh", "bash", "dash", "env", "sudo", "su", "runuser", "setpriv", "timeout", "nice", "flock"];
 
     /// <summary>Client programs of container engines, hypervisors and service managers, which run a workload outside the caller's cgroup.</summary>
-    private static readonly string[] Clients =
+    private static readonly string[] ManagerClients =
     [
         "docker", "docker-compose", "podman", "podman-compose", "nerdctl", "ctr", "crictl", "kubectl",
         "lxc", "lxc-start", "lxc-stop", "incus",
@@ -30,10 +30,10 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
     public bool HasSucceeded => Code == "exited" && (Status == "0" || IgnoresErrors);
 
     /// <summary>Whether the command calls a container engine, a hypervisor or another service manager.</summary>
-    public bool CallsManager => Wrappers.Contains(Program) ? Words.Any(IsClient) : IsClient(Program);
+    public bool CallsManager => Wrappers.Contains(Program) ? Tokens.Any(IsManagerClient) : IsManagerClient(Program);
 
     /// <summary>Whether the command runs supervisord itself, whose programs are then inside the unit's cgroup.</summary>
-    public bool RunsSupervisor => Words.Contains("supervisord");
+    public bool RunsSupervisor => Tokens.Contains("supervisord");
 
     /// <summary>Whether the command only sends a signal to the unit's main process.</summary>
     public bool OnlySignals => Program == "kill" && Line.Contains("MAINPID", StringComparison.Ordinal);
@@ -42,18 +42,18 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
     public string Outcome =>
         !HasRun ? "has not run" : Code == "exited" ? $"failed with exit code {Status}" : $"was killed by signal {Status}";
 
-    private bool IsClient(string word) => Clients.Contains(word) && (word != "systemctl" || Words.Any(ControlVerbs.Contains));
+    private bool IsManagerClient(string token) => ManagerClients.Contains(token) && (token != "systemctl" || Tokens.Any(ControlVerbs.Contains));
 
-    private string Program => Words.FirstOrDefault() ?? "";
+    private string Program => Tokens.FirstOrDefault() ?? "";
 
-    private IEnumerable<string> Words =>
+    private IEnumerable<string> Tokens =>
         Line.Split([' ', '\n', ';', '&', '|', '(', ')', '"', '\''], StringSplitOptions.RemoveEmptyEntries)
-            .Select(static word => word[(word.LastIndexOf('/') + 1)..]);
+            .Select(static token => token[(token.LastIndexOf('/') + 1)..]);
 
     /// <summary>Parses all commands of one <c>Exec*=</c> setting from the output of <c>systemctl show</c>.</summary>
-    public static IReadOnlyList<UnitCommand> Read(string text, string setting) =>
+    public static IReadOnlyList<UnitCommand> Parse(string text, string setting) =>
     [
-        .. Shown().Matches(text).Where(match => match.Groups["setting"].Value == setting).Select(static match => new UnitCommand(
+        .. ExecPropertyPattern().Matches(text).Where(match => match.Groups["setting"].Value == setting).Select(static match => new UnitCommand(
             match.Groups["line"].Value, match.Groups["ignores"].Value == "yes", match.Groups["code"].Value, match.Groups["status"].Value)),
     ];
 
@@ -61,5 +61,5 @@ internal sealed partial record UnitCommand(string Line, bool IgnoresErrors, stri
         @"^(?<setting>Exec\w+)=\{ path=.*? ; argv\[\]=(?<line>.*?) ; "
             + @"ignore_errors=(?<ignores>\w+) ; .*? ; code=(?<code>\S+) ; status=(?<status>\d+)",
         RegexOptions.Multiline | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
-    private static partial Regex Shown();
+    private static partial Regex ExecPropertyPattern();
 }

@@ -5,104 +5,104 @@ namespace Membership.Keeper.Resources;
 /// <summary>Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, and make a shutdown stop the daemon first, so that it can stop the units in the cluster's order.</summary>
 /// <remarks>Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.</remarks>
 /// <param name="directory">The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.</param>
-internal sealed class UnitDropIns(string directory, Children children, KeeperLog log)
+internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log)
 {
     private const string Daemon = "membershipd.service";
     private const int NameMax = 200;
 
-    private static readonly TimeSpan CommandMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The interval for rechecking unit ordering, which an operator can change at any time, for example by enabling the daemon.</summary>
-    private static readonly TimeSpan CheckOrderAgain = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan OrderCheckInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The drop-in's file name. systemd applies drop-ins from all directories in name order, so the prefix makes this one apply last.</summary>
     private readonly string _name = $"zz{Tail(directory.Replace('/', '-'))}.conf";
 
-    private SortedSet<string> _told = new(StringComparer.Ordinal);
-    private SortedSet<string> _before = new(StringComparer.Ordinal);
+    private SortedSet<string> _appliedUnits = new(StringComparer.Ordinal);
+    private SortedSet<string> _previousUnits = new(StringComparer.Ordinal);
     private bool _isFirst = true;
     private bool _mustReload;
     private long? _orderedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
-    private HashSet<string> _unordered = [];   // The ordering warnings that were already logged.
+    private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
 
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
     /// <param name="units">The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive calls, because a unit in transition can briefly be in neither set.</param>
-    public async Task TellAsync(IEnumerable<string> units)
+    public async Task UpdateAsync(IEnumerable<string> units)
     {
-        var now = new SortedSet<string>(units.Where(IsName), StringComparer.Ordinal);
-        SortedSet<string> wanted = new(now.Union(_before), StringComparer.Ordinal);
-        _before = now;
-        var isOrdered = wanted.Count == 0 || (_orderedAt is { } at && TimeProvider.System.GetElapsedTime(at) < CheckOrderAgain);
-        if (!_isFirst && !_mustReload && isOrdered && wanted.SetEquals(_told)) return;
+        var current = new SortedSet<string>(units.Where(IsValidUnitName), StringComparer.Ordinal);
+        SortedSet<string> wanted = new(current.Union(_previousUnits), StringComparer.Ordinal);
+        _previousUnits = current;
+        var isOrderCurrent = wanted.Count == 0 || (_orderedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
+        if (!_isFirst && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
         try
         {
-            using var answers = new AnswerPipe(Path.Combine(directory, "units.answer"));
-            if (await FolderAsync(answers) is not { } folder)
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
+            if (await FindUnitDirectoryAsync(outputPipe) is not { } unitDirectory)
             {
                 _isFirst = wanted.Count > 0;   // With no units, there is no need to query systemd again.
                 return;
             }
 
-            _mustReload |= await WriteAsync(folder, wanted, answers);
-            (_isFirst, _told) = (false, wanted);
-            if (_mustReload) _mustReload = !await ReloadAsync(answers);
+            _mustReload |= await WriteAsync(unitDirectory, wanted, outputPipe);
+            (_isFirst, _appliedUnits) = (false, wanted);
+            if (_mustReload) _mustReload = !await ReloadAsync(outputPipe);
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            if (_isFirst) log.Say($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
-            (_isFirst, _told, _orderedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
+            if (_isFirst) log.WriteLine($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
+            (_isFirst, _appliedUnits, _orderedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
 
     /// <summary>Removes all drop-ins when the keeper stops permanently. During a host shutdown they are kept, to preserve the stop order.</summary>
-    public async Task ForgetAsync()
+    public async Task RemoveAllAsync()
     {
-        if (_told.Count == 0) return;
+        if (_appliedUnits.Count == 0) return;
         try
         {
-            using var answers = new AnswerPipe(Path.Combine(directory, "units.answer"));
-            if (await AskAsync(answers, "show", "--property=SystemState", "--value") is null or "stopping") return;
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
+            if (await RunSystemctlAsync(outputPipe, "show", "--property=SystemState", "--value") is null or "stopping") return;
         }
         catch (ResourceException)
         {
             return;   // /run is full. The drop-ins disappear at the next boot.
         }
 
-        _before.Clear();
-        await TellAsync([]);
+        _previousUnits.Clear();
+        await UpdateAsync([]);
     }
 
     /// <summary>Returns systemd's runtime unit directory, or null if the host does not run systemd or systemd does not respond.</summary>
-    private async Task<string?> FolderAsync(AnswerPipe answers)
+    private async Task<string?> FindUnitDirectoryAsync(CommandOutputPipe outputPipe)
     {
         if (!File.Exists(SystemdService.Program)) return null;
-        var places = await AskAsync(answers, "show", "--property=UnitPath", "--value");
-        return places?.Split(' ').FirstOrDefault(static place => place.StartsWith("/run/", StringComparison.Ordinal) && (place.EndsWith("/systemd/system", StringComparison.Ordinal) || place.EndsWith("/systemd/user", StringComparison.Ordinal)));
+        var searchPaths = await RunSystemctlAsync(outputPipe, "show", "--property=UnitPath", "--value");
+        return searchPaths?.Split(' ').FirstOrDefault(static candidate => candidate.StartsWith("/run/", StringComparison.Ordinal) && (candidate.EndsWith("/systemd/system", StringComparison.Ordinal) || candidate.EndsWith("/systemd/user", StringComparison.Ordinal)));
     }
 
     /// <summary>Creates, updates and deletes drop-in files to match the wanted units. Returns true if systemd needs a reload.</summary>
-    private async Task<bool> WriteAsync(string folder, SortedSet<string> wanted, AnswerPipe answers)
+    private async Task<bool> WriteAsync(string unitDirectory, SortedSet<string> wanted, CommandOutputPipe outputPipe)
     {
         var isChanged = false;
-        foreach (var path in Directory.Exists(folder) ? Directory.GetFiles(folder, _name, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
+        foreach (var path in Directory.Exists(unitDirectory) ? Directory.GetFiles(unitDirectory, _name, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
         {
-            var place = Path.GetDirectoryName(path)!;   // A file always has a parent directory.
-            if (wanted.Contains(Path.GetFileNameWithoutExtension(place))) continue;
+            var candidate = Path.GetDirectoryName(path)!;   // A file always has a parent directory.
+            if (wanted.Contains(Path.GetFileNameWithoutExtension(candidate))) continue;
             File.Delete(path);
-            if (Directory.GetFileSystemEntries(place).Length == 0) Directory.Delete(place);
+            if (Directory.GetFileSystemEntries(candidate).Length == 0) Directory.Delete(candidate);
             isChanged = true;
         }
 
         if (wanted.Count == 0) return isChanged;
-        var order = await UnitOrder.ReadAsync(wanted, Daemon, units => AskAsync(answers, ["show", "--property=Id,After", "--", .. units]));
+        var order = await UnitOrder.ReadAsync(wanted, Daemon, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
         _orderedAt = order is null ? null : TimeProvider.System.GetTimestamp();
-        if (order is not null) WarnOfUnordered(wanted, order);
-        var known = UnitText.Read(await AskAsync(answers, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
+        if (order is not null) WarnAboutOrderCycles(wanted, order);
+        var known = UnitProperties.Parse(await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
         foreach (var (unit, properties) in wanted.Zip(known))
         {
-            var path = Path.Combine(folder, $"{unit}.d", _name);
+            var path = Path.Combine(unitDirectory, $"{unit}.d", _name);
             if (order is null && File.Exists(path)) continue;   // Keep the file while the ordering is unknown. The next call queries again.
-            var text = TextFor(unit, hasOrder: order is not null && order.PathFrom(unit) is null);
+            var text = BuildDropIn(unit, hasOrder: order is not null && order.FindPathFrom(unit) is null);
             if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
@@ -116,20 +116,20 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
         return isChanged;
     }
 
-    private void WarnOfUnordered(SortedSet<string> units, UnitOrder order)
+    private void WarnAboutOrderCycles(SortedSet<string> units, UnitOrder order)
     {
         HashSet<string> warnings =
         [
-            .. units.Select(order.PathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
+            .. units.Select(order.FindPathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
                 $"unit {path[0]} cannot be ordered before {Daemon}, because it is configured to start after it ({string.Join(" after ", path)}). "
                 + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. Remove that After= dependency from the unit"),
         ];
-        foreach (var warning in warnings.Except(_unordered)) log.Say(warning);
-        _unordered = warnings;
+        foreach (var warning in warnings.Except(_loggedWarnings)) log.WriteLine(warning);
+        _loggedWarnings = warnings;
     }
 
     /// <param name="hasOrder">Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the resulting cycle.</param>
-    private static string TextFor(string unit, bool hasOrder)
+    private static string BuildDropIn(string unit, bool hasOrder)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
@@ -137,17 +137,17 @@ internal sealed class UnitDropIns(string directory, Children children, KeeperLog
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
     }
 
-    private async Task<bool> ReloadAsync(AnswerPipe answers)
+    private async Task<bool> ReloadAsync(CommandOutputPipe outputPipe)
     {
-        log.Say($"reloading systemd to apply drop-ins for the cluster's units: {(_told.Count == 0 ? "none" : string.Join(", ", _told))}");
-        return await AskAsync(answers, "daemon-reload") is not null;
+        log.WriteLine($"reloading systemd to apply drop-ins for the cluster's units: {(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
+        return await RunSystemctlAsync(outputPipe, "daemon-reload") is not null;
     }
 
     /// <summary>Runs systemctl with the given arguments and returns its output, or null if it fails.</summary>
-    private Task<string?> AskAsync(AnswerPipe answers, params string[] words) => SystemdService.AskAsync(answers, children, [SystemdService.Program, .. words], CommandMax);
+    private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) => SystemdService.QueryAsync(outputPipe, children, [SystemdService.Program, .. arguments], CommandTimeout);
 
     /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
-    private static bool IsName(string unit) => unit.Length is > 0 and < 256 && unit[0] != '.' && unit.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is ':' or '-' or '_' or '.' or '\\' or '@');
+    private static bool IsValidUnitName(string unit) => unit.Length is > 0 and < 256 && unit[0] != '.' && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
 
     private static string Tail(string text) => text.Length > NameMax ? text[^NameMax..] : text;
 }

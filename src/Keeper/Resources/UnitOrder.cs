@@ -11,28 +11,28 @@ internal sealed class UnitOrder
     private static readonly string[] EarlyBoot = ["sysinit.target", "basic.target"];
 
     private readonly Dictionary<string, string[]> _after = [];
-    private readonly string _other;
+    private readonly string _target;
 
-    private UnitOrder(string other) => _other = other;
+    private UnitOrder(string target) => _target = target;
 
     /// <summary>Reads the ordering from systemd, with one query per dependency level. Returns null if any query fails.</summary>
-    /// <param name="other">The target unit that <see cref="PathFrom"/> searches for.</param>
+    /// <param name="target">The target unit that <see cref="FindPathFrom"/> searches for.</param>
     /// <param name="show">Returns the output of <c>systemctl show --property=Id,After</c> for the given units, or null on failure.</param>
-    public static async Task<UnitOrder?> ReadAsync(IEnumerable<string> units, string other, Func<IReadOnlyList<string>, Task<string?>> show)
+    public static async Task<UnitOrder?> ReadAsync(IEnumerable<string> units, string target, Func<IReadOnlyList<string>, Task<string?>> show)
     {
-        var order = new UnitOrder(other);
-        for (List<string> level = [.. units.Append(other).Distinct()]; level.Count > 0;)
+        var order = new UnitOrder(target);
+        for (List<string> level = [.. units.Append(target).Distinct()]; level.Count > 0;)
         {
             if (await show(level) is not { } text) return null;
-            foreach (var (unit, properties) in level.Zip(UnitText.Read(text, level.Count)))
+            foreach (var (unit, properties) in level.Zip(UnitProperties.Parse(text, level.Count)))
             {
                 if (!properties.ContainsKey("Id")) return null;
                 order._after[unit] =
                     [.. properties.GetValueOrDefault("After", "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Unquote)];
             }
 
-            var skipped = EarlyBoot.Intersect(order._after[other]);
-            level = [.. level.Where(unit => unit != other)
+            var skipped = EarlyBoot.Intersect(order._after[target]);
+            level = [.. level.Where(unit => unit != target)
                 .SelectMany(unit => order._after[unit]).Except(order._after.Keys).Except(skipped)];
         }
 
@@ -40,12 +40,12 @@ internal sealed class UnitOrder
     }
 
     /// <summary>Returns the shortest chain of <c>After</c> dependencies from a unit to the target unit, or null if there is none.</summary>
-    public IReadOnlyList<string>? PathFrom(string unit)
+    public IReadOnlyList<string>? FindPathFrom(string unit)
     {
         HashSet<string> seen = [unit];
         for (Queue<string[]> paths = new([[unit]]); paths.TryDequeue(out var path);)
         {
-            if (path[^1] == _other) return path;
+            if (path[^1] == _target) return path;
             foreach (var next in _after.GetValueOrDefault(path[^1], []).Where(seen.Add)) paths.Enqueue([.. path, next]);
         }
 

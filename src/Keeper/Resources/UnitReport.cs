@@ -7,7 +7,7 @@ namespace Membership.Keeper.Resources;
 internal sealed class UnitReport
 {
     /// <summary>The variable that a unit can set in <c>Environment=</c> to override <see cref="HasExternalWorkload"/>.</summary>
-    private const string Workload = "MEMBERSHIP_WORKLOAD";
+    private const string WorkloadVariable = "MEMBERSHIP_WORKLOAD";
 
     private const string Properties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
         + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
@@ -20,46 +20,46 @@ internal sealed class UnitReport
     private readonly IReadOnlyList<UnitCommand> _stop;
     private readonly IReadOnlyList<UnitCommand> _cleanup;
 
-    /// <param name="text">The output of <see cref="Query"/>.</param>
+    /// <param name="text">The output of <see cref="BuildQuery"/>.</param>
     public UnitReport(string text)
     {
         _values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
             .DistinctBy(static pair => pair[0]).ToDictionary(static pair => pair[0], static pair => pair[1]);
-        _start = UnitCommand.Read(text, "ExecStart");
-        _stop = UnitCommand.Read(text, "ExecStop");
-        _cleanup = UnitCommand.Read(text, "ExecStopPost");
+        _start = UnitCommand.Parse(text, "ExecStart");
+        _stop = UnitCommand.Parse(text, "ExecStop");
+        _cleanup = UnitCommand.Parse(text, "ExecStopPost");
     }
 
-    public string State => Text("ActiveState");
+    public string State => GetText("ActiveState");
 
     public bool IsDown => State is "inactive" or "failed";
 
     public bool IsStopping => State == "deactivating";
 
-    public bool HasJob => Text("Job") is not ("" or "0");
+    public bool HasJob => GetText("Job") is not ("" or "0");
 
     /// <summary>The unit's cgroup path, or empty if it has none.</summary>
-    public string Group => Text("ControlGroup");
+    public string Group => GetText("ControlGroup");
 
     /// <summary>The PID of the unit's main process, or 0 if there is none.</summary>
-    public int MainProcess => (int)Number("MainPID");
+    public int MainProcess => (int)GetNumber("MainPID");
 
     /// <summary>The PID of the running <c>ExecStop=</c>, <c>ExecStopPost=</c> or <c>umount</c> command, or 0 if there is none.</summary>
-    public int StopProcess => IsStopping ? (int)Number("ControlPID") : 0;
+    public int StopProcess => IsStopping ? (int)GetNumber("ControlPID") : 0;
 
     /// <summary>Whether the workload can outlive the unit's processes, as a container, a virtual machine or a mount does.</summary>
-    public bool HasExternalWorkload => Declares("external") || (!Declares("internal") && (HasNoMainProcess || CallsManager));
+    public bool HasExternalWorkload => DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsManager));
 
     /// <summary>Whether the unit has stop commands that must run, so that killing all its processes must not abort or skip them.</summary>
-    public bool NeedsStopCommands => !Declares("internal") && _stop.Concat(_cleanup).Any(static command => !command.OnlySignals);
+    public bool NeedsStopCommands => !DeclaresWorkload("internal") && _stop.Concat(_cleanup).Any(static command => !command.OnlySignals);
 
     /// <summary>Whether only the unit's main process can stop the external workload, by forwarding systemd's SIGTERM.</summary>
-    public bool NeedsTermination =>
+    public bool NeedsSigterm =>
         HasExternalWorkload && !HasNoMainProcess
         && _stop.All(static command => command.OnlySignals) && !_cleanup.Any(static command => command.CallsManager);
 
     /// <summary>Whether the unit's stop commands may fail, and so prove nothing, if its processes have already been killed.</summary>
-    public bool NeedsProcessesToStop => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && Text("Type") == "oneshot";
+    public bool NeedsProcessesToStop => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && GetText("Type") == "oneshot";
 
     private bool CallsManager =>
         !_start.Any(static command => command.RunsSupervisor) && _start.Concat(StopCommands).Any(static command => command.CallsManager);
@@ -67,46 +67,46 @@ internal sealed class UnitReport
     private IReadOnlyList<UnitCommand> StopCommands => _stop.Count > 0 ? _stop : _cleanup;
 
     private bool HasNoMainProcess =>
-        Text("RemainAfterExit") == "yes"
-        && (Text("Type") == "oneshot" || Number("ExecMainPID") == 0 || (HasMainExitedFirst && Number("ExecMainStatus") == 0));
+        GetText("RemainAfterExit") == "yes"
+        && (GetText("Type") == "oneshot" || GetNumber("ExecMainPID") == 0 || (HasMainExitedFirst && GetNumber("ExecMainStatus") == 0));
 
     /// <summary>Whether the main process exited while the unit was active, rather than as a result of the stop.</summary>
     private bool HasMainExitedFirst =>
-        Number("ExecMainCode") == Exited
-        && (State == "active" || Number("ExecMainExitTimestampMonotonic") <= Number("ActiveExitTimestampMonotonic"));
+        GetNumber("ExecMainCode") == Exited
+        && (State == "active" || GetNumber("ExecMainExitTimestampMonotonic") <= GetNumber("ActiveExitTimestampMonotonic"));
 
-    private bool HasStarted => Number("ActiveEnterTimestampMonotonic") >= Number("InactiveExitTimestampMonotonic");
+    private bool HasStarted => GetNumber("ActiveEnterTimestampMonotonic") >= GetNumber("InactiveExitTimestampMonotonic");
 
-    private bool WasKilled => Text("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
+    private bool WasKilled => GetText("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
 
     /// <summary>Returns the systemctl command whose output this class parses.</summary>
-    public static IReadOnlyList<string> Query(string unit) => [SystemdService.Program, "show", $"--property={Properties}", "--", unit];
+    public static IReadOnlyList<string> BuildQuery(string unit) => [SystemdService.Program, "show", $"--property={Properties}", "--", unit];
 
     /// <summary>Returns why the workload of an inactive or failed unit may still be running, or null if it has ended.</summary>
     /// <remarks>Stopping a failed unit runs no command, so the result stays the same until the unit is started or reset.</remarks>
     /// <param name="since">When the resource was started, in CLOCK_MONOTONIC microseconds. Earlier failures belong to an earlier run.</param>
     /// <param name="wasStartInterrupted">Whether the stop was requested while the unit was still starting.</param>
-    public string? Doubt(long since, bool wasStartInterrupted)
+    public string? GetUnconfirmedStopReason(long since, bool wasStartInterrupted)
     {
-        if (State != "failed" || !HasExternalWorkload || Number("InactiveEnterTimestampMonotonic") < since) return null;
-        if (NeedsTermination && WasKilled) return "it was killed and has no ExecStop";
+        if (State != "failed" || !HasExternalWorkload || GetNumber("InactiveEnterTimestampMonotonic") < since) return null;
+        if (NeedsSigterm && WasKilled) return "it was killed and has no ExecStop";
         if (StopCommands.Count == 0) return null;
-        if (Text("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
+        if (GetText("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
 
         // systemd skips ExecStop when the start fails or the main process exits with an error. In that case the program itself has reported that it ended.
-        var hasEndedItself = HasStarted ? HasMainExitedFirst && Number("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
+        var hasEndedItself = HasStarted ? HasMainExitedFirst && GetNumber("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
         var (stop, cleanup) = hasEndedItself
             ? (_stop.Where(static command => command.HasRun), _cleanup.Where(static command => command.HasRun))
             : (_stop, _cleanup);
-        return Failure("ExecStop", stop) ?? Failure("ExecStopPost", cleanup);
+        return DescribeFailure("ExecStop", stop) ?? DescribeFailure("ExecStopPost", cleanup);
     }
 
-    private static string? Failure(string setting, IEnumerable<UnitCommand> commands) =>
+    private static string? DescribeFailure(string setting, IEnumerable<UnitCommand> commands) =>
         commands.FirstOrDefault(static command => !command.HasSucceeded) is { } failed ? $"its {setting} {failed.Outcome}" : null;
 
-    private bool Declares(string place) => Text("Environment").Split(' ').Contains($"{Workload}={place}");
+    private bool DeclaresWorkload(string location) => GetText("Environment").Split(' ').Contains($"{WorkloadVariable}={location}");
 
-    private string Text(string property) => _values.GetValueOrDefault(property, "");
+    private string GetText(string property) => _values.GetValueOrDefault(property, "");
 
-    private long Number(string property) => long.TryParse(Text(property), CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private long GetNumber(string property) => long.TryParse(GetText(property), CultureInfo.InvariantCulture, out var number) ? number : 0;
 }

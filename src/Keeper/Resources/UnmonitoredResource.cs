@@ -8,28 +8,28 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 {
     public TimeSpan? CheckInterval => null;
 
-    public TimeSpan StartLimit => service.StartLimit;
+    public TimeSpan StartTimeout => service.StartTimeout;
 
     public Task<string> Ended => service.Ended;
 
-    public ProcessKey? Trace => service.Trace;
+    public ProcessKey? MainProcess => service.MainProcess;
 
     public bool RanBeforeStart => service.RanBeforeStart;
 
-    public bool IsPossible => service.IsPossible;
+    public bool HasPrerequisites => service.HasPrerequisites;
 
     public Task StartAsync(CancellationToken cancellationToken) => service.StartAsync(cancellationToken);
 
     /// <exception cref="ResourceException">The start command's exit code was lost with the previous keeper, so the service must be stopped and started again.</exception>
-    public void Adopt(ProcessKey? trace)
+    public void Adopt(ProcessKey? mainProcess)
     {
-        service.Adopt(trace);
+        service.Adopt(mainProcess);
         if (isStartUnfinished) throw new ResourceException("the keeper exited while the service was starting, and with monitor: false the result is unknown");
     }
 
-    public Task<HealthFinding> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthFinding.Works);
+    public Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
-    public Task StopAsync(TimeSpan limit) => service.StopAsync(limit);
+    public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
 
-    public void LetGo() => service.LetGo();
+    public void ForceStop() => service.ForceStop();
 }

@@ -15,8 +15,8 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     private const int IdentityBytes = 32;
 
     /// <summary>The "magic close" byte: closing the device right after writing it stops the watchdog. Any other byte feeds it.</summary>
-    private const byte Stop = (byte)'V';
-    private const byte Food = 0;
+    private const byte MagicClose = (byte)'V';
+    private const byte KeepAlive = 0;
 
     private KernelWatchdog(int descriptor, WatchdogTraits traits) => (Descriptor, Traits) = (descriptor, traits);
 
@@ -24,12 +24,12 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
 
     public WatchdogTraits Traits { get; }
 
-    public TimeSpan? Time
+    public TimeSpan? Timeout
     {
         get
         {
             int seconds;
-            return Control(Descriptor, GetTimeout, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
+            return Ioctl(Descriptor, GetTimeout, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
         }
     }
 
@@ -38,50 +38,50 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return Control(Descriptor, GetPretimeout, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
+            return Ioctl(Descriptor, GetPretimeout, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
         }
     }
 
     /// <summary>Wraps an open watchdog descriptor and takes ownership of it.</summary>
     /// <exception cref="ResourceException">The descriptor is not a watchdog. It has been closed.</exception>
-    public static KernelWatchdog Of(int descriptor)
+    public static KernelWatchdog FromDescriptor(int descriptor)
     {
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
         Support support;
-        if (Control(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, Read(support, path));
+        if (Ioctl(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
         var errno = Posix.Errno;
         _ = Posix.Close(descriptor);
         throw new ResourceException($"{path} is not a watchdog device: {Posix.Describe(errno)}");
     }
 
-    public bool Ask(TimeSpan time)
+    public bool TrySetTimeout(TimeSpan timeout)
     {
-        var seconds = (int)time.TotalSeconds;
-        return Control(Descriptor, SetTimeout, &seconds) == 0;
+        var seconds = (int)timeout.TotalSeconds;
+        return Ioctl(Descriptor, SetTimeout, &seconds) == 0;
     }
 
     public void DisablePretimeout()
     {
         var seconds = 0;
-        _ = Control(Descriptor, SetPretimeout, &seconds);
+        _ = Ioctl(Descriptor, SetPretimeout, &seconds);
     }
 
-    public bool Feed() => Write(Food);
+    public bool Feed() => Write(KeepAlive);
 
     public void Disarm()
     {
-        _ = Write(Stop);
+        _ = Write(MagicClose);
         _ = Posix.Close(Descriptor);
     }
 
-    private static WatchdogTraits Read(Support support, string path)
+    private static WatchdogTraits ReadTraits(Support support, string path)
     {
         var identity = new ReadOnlySpan<byte>(support.Identity, IdentityBytes);
         var end = identity.IndexOf((byte)0);
-        return new WatchdogDrivers("/sys").TraitsOf(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
+        return new WatchdogDrivers("/sys").GetTraits(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
     }
 
-    private bool Write(byte what) => Posix.Write(Descriptor, &what, 1) == 1;
+    private bool Write(byte value) => Posix.Write(Descriptor, &value, 1) == 1;
 
     /// <summary>The layout of <c>struct watchdog_info</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
@@ -93,5 +93,5 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     }
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Control(int descriptor, nuint request, void* argument);
+    private static partial int Ioctl(int descriptor, nuint request, void* argument);
 }

@@ -92,19 +92,19 @@ internal sealed class LockUser : ILockProgram
     public void LosePower() => Forget();
 
     /// <inheritdoc/>
-    public void Hear(LockNews news) => Take(() =>
+    public void Hear(LockEvent news) => Take(() =>
     {
         if (news.Session.Number != _session) return;
-        if (news.What == LockNewsKind.Lost) Forget();   // its daemon ends the call, whichever lock it was
+        if (news.Kind == LockEventKind.Lost) Forget();   // its daemon ends the call, whichever lock it was
         if (_wishes.Find(wish => wish.Request == news.Request && wish.Request != 0) is not { } wish) return;   // given back meanwhile
-        if (news.What == LockNewsKind.Granted)
+        if (news.Kind == LockEventKind.Granted)
         {
             wish.Token = news.Token;
             Begin();
         }
-        else if (news.What == LockNewsKind.Deadlock)
+        else if (news.Kind == LockEventKind.Deadlock)
         {
-            Trace($"is refused {wish.Name}: {news.Circle}");
+            Trace($"is refused {wish.Name}: {news.DeadlockDescription}");
             Refusals++;
             _wishes.Remove(wish);
         }
@@ -178,7 +178,7 @@ internal sealed class LockUser : ILockProgram
         {
             wish.Request = ++_lastRequest;
             var firstOfWork = wish == _wishes[0] ? 0 : _wishes[0].Request;
-            var (session, asked) = (_session, new LockOperation.Acquire(_session, wish.Request, wish.Name, LockMode.Exclusive, Waits: true, FirstOfWork: firstOfWork));
+            var (session, asked) = (_session, new LockOperation.Acquire(_session, wish.Request, wish.Name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork));
             Trace($"asks for {wish.Name}");
             Say(node => node.AcquireLocks(Host.Local, session, [asked], Host));
         }

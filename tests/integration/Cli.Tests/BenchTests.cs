@@ -47,9 +47,9 @@ public sealed class BenchTests
         var requests = 0;
         while (window.Sent < Messages)
         {
-            var count = await window.NextAsync(CancellationToken.None);
-            Assert.True(window.StampNs((uint)count - 1) <= TimeProvider.System.GetTimestamp());
-            window.Take(count);
+            var count = await window.WaitForNextBatchAsync(CancellationToken.None);
+            Assert.True(window.GetSendTimestampNs((uint)count - 1) <= TimeProvider.System.GetTimestamp());
+            window.Reserve(count);
             requests++;
         }
 
@@ -60,15 +60,15 @@ public sealed class BenchTests
     [Fact]
     public void A_stamp_survives_its_payload_and_nothing_else_is_one()
     {
-        var payload = new byte[BenchStamp.Bytes];
-        var stamp = new BenchStamp(7, 3, 9, true, 123_456_789_012);
+        var payload = new byte[BenchHeader.Bytes];
+        var stamp = new BenchHeader(7, 3, 9, true, 123_456_789_012);
 
         stamp.Write(payload);
 
-        Assert.True(BenchStamp.TryRead(payload, out var read));
+        Assert.True(BenchHeader.TryRead(payload, out var read));
         Assert.Equal(stamp, read);
-        Assert.False(BenchStamp.TryRead(payload.AsSpan(1), out _));
-        Assert.False(BenchStamp.TryRead(new byte[64], out _));
+        Assert.False(BenchHeader.TryRead(payload.AsSpan(1), out _));
+        Assert.False(BenchHeader.TryRead(new byte[64], out _));
     }
 
     [Theory]

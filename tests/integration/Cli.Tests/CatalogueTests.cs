@@ -178,7 +178,7 @@ public sealed class CatalogueTests : IDisposable
     {
         public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new FormatException("of the test");
 
-        public int? ProcessOf(string socket) => null;
+        public int? GetListenerProcessId(string socket) => null;
     }
 
     private sealed class FullDisk : MemoryStream

@@ -82,7 +82,7 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(CheckState.Ok, After(499).State);
         Assert.Equal(CheckState.Critical, After(500).State);
 
-        CheckResult After(long milliseconds) => ClusterChecks.Exclusive(ExclusiveTime.Of(quorum, new StoppedClock(), asked: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
+        CheckResult After(long milliseconds) => ClusterChecks.CheckExclusive(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
     }
 
     [Fact]
@@ -298,9 +298,9 @@ public sealed class CheckTests : IDisposable
         Assert.All((MbrRun[])[open, foreign, typo, busy], static run => Assert.Equal(2, run.ExitCode));
     }
 
-    private static Finding Find(GetStatusResponse status, string check) => ClusterFindings.Of(status).Single(finding => finding.Check == check);
+    private static Finding Find(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
 
-    private static ProblemList NoProblems => ProblemList.Of(new GetStatusResponse { NextFailure = "nothing" });
+    private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse { NextFailure = "nothing" });
 
     [Fact]
     public void A_node_that_stops_with_the_next_change_is_as_good_as_missing()
@@ -308,10 +308,10 @@ public sealed class CheckTests : IDisposable
         var verdict = new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, VotesExpected = 3, Reason = "3 of 3 votes, need 2" };
         var full = new Problem { Id = "disk-full:n2", Text = "The disk of n2 is full." };
 
-        var check = ClusterChecks.Quorum(verdict, ProblemList.Of(new GetStatusResponse { Problems = { full } }), 1, 0);
+        var check = ClusterChecks.CheckQuorum(verdict, ProblemList.FromStatus(new GetStatusResponse { Problems = { full } }), 1, 0);
 
         Assert.Equal((CheckState.Warning, "quorate, 3 of 3 votes, need 2; The disk of n2 is full."), (check.State, check.Message));
-        Assert.Equal(CheckState.Ok, ClusterChecks.Quorum(verdict, ProblemList.Of(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1, 0).State);
+        Assert.Equal(CheckState.Ok, ClusterChecks.CheckQuorum(verdict, ProblemList.FromStatus(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1, 0).State);
     }
 
     [Fact]
@@ -319,14 +319,14 @@ public sealed class CheckTests : IDisposable
     {
         var verdict = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3" } } };
 
-        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.Quorum(verdict, NoProblems, 1, 0).Message);
-        Assert.Equal("quorate, 2 of 3 votes, need 2: nobody knows why; missing: n3", ClusterChecks.Quorum(new Quorum(verdict) { Reason = "nobody knows why" }, NoProblems, 1, 0).Message);
+        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.CheckQuorum(verdict, NoProblems, 1, 0).Message);
+        Assert.Equal("quorate, 2 of 3 votes, need 2: nobody knows why; missing: n3", ClusterChecks.CheckQuorum(new Quorum(verdict) { Reason = "nobody knows why" }, NoProblems, 1, 0).Message);
     }
 
     [Fact]
     public void A_healthy_cluster_has_no_finding()
     {
-        Assert.All(ClusterFindings.Of(new GetStatusResponse(Clusters.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
+        Assert.All(ClusterFindings.FromStatus(new GetStatusResponse(Clusters.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
     }
 
     [Theory]
@@ -371,18 +371,18 @@ public sealed class CheckTests : IDisposable
     {
         public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => new SilentConnector().ConnectAsync(options, cancellationToken);
 
-        public int? ProcessOf(string socket) => process;
+        public int? GetListenerProcessId(string socket) => process;
     }
 
     [Fact]
     public void A_file_that_differs_from_what_runs_is_told()
     {
-        var mistake = ClusterFindings.Drift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
-        var reload = ClusterFindings.Drift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
+        var mistake = ClusterFindings.CheckDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
+        var reload = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
 
         Assert.Equal(CheckState.Critical, mistake.State);
         Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then once, on any node: mbr config reload"), (reload.State, reload.Fix));
-        Assert.Equal(CheckState.Ok, ClusterFindings.Drift(new ReloadResponse()).State);
+        Assert.Equal(CheckState.Ok, ClusterFindings.CheckDrift(new ReloadResponse()).State);
     }
 
     [Theory]
@@ -392,7 +392,7 @@ public sealed class CheckTests : IDisposable
     [InlineData("api.socket", "for api.socket restart membershipd on each node, one after the other")]
     public void No_restart_is_advised_that_parts_the_nodes(string what, string fix)
     {
-        var drift = ClusterFindings.Drift(new ReloadResponse { Differences = { new ConfigurationDifference { What = what, NeedsRestart = true } } });
+        var drift = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = what, NeedsRestart = true } } });
 
         Assert.StartsWith(fix, drift.Fix, StringComparison.Ordinal);
     }
@@ -400,7 +400,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Addresses_need_the_restart_of_those_who_have_them()
     {
-        var drift = ClusterFindings.Drift(new ReloadResponse
+        var drift = ClusterFindings.CheckDrift(new ReloadResponse
         {
             Differences =
             {
@@ -427,9 +427,9 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void A_late_timer_is_a_warning_when_it_nears_the_link_timeout()
     {
-        Assert.Equal(CheckState.Ok, MachineFindings.Stalls(TimeSpan.FromMilliseconds(149), 600).State);
-        Assert.Equal(CheckState.Warning, MachineFindings.Stalls(TimeSpan.FromMilliseconds(150), 600).State);
-        Assert.Equal(CheckState.Warning, MachineFindings.Stalls(TimeSpan.FromMilliseconds(150), 0).State);
+        Assert.Equal(CheckState.Ok, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(149), 600).State);
+        Assert.Equal(CheckState.Warning, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(150), 600).State);
+        Assert.Equal(CheckState.Warning, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(150), 0).State);
     }
 
     [Fact]
@@ -460,7 +460,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Unknown_states_never_hide_an_error_behind_the_catalogue()
     {
-        Assert.All(Enum.GetValues<CheckState>(), static state => Assert.NotEmpty(CheckResult.WordOf(state)));
+        Assert.All(Enum.GetValues<CheckState>(), static state => Assert.NotEmpty(CheckResult.FormatState(state)));
         Assert.Equal(7, ExitCode.Degraded);
         Assert.Equal(ErrorCatalogue.All.Select(static entry => entry.ExitCode).Distinct().Except(ExitCode.All.Select(static code => code.Code)), []);
     }

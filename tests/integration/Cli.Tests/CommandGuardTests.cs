@@ -11,17 +11,17 @@ public sealed class CommandGuardTests : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
     private readonly string _folder = Directory.CreateTempSubdirectory("guard").FullName;
-    private readonly CommandTime _time = CommandTime.Create();
-    private readonly GuardLink _guard = GuardLink.Start(Path.Combine(AppContext.BaseDirectory, "mbr"));
+    private readonly CommandDeadline _time = CommandDeadline.Create();
+    private readonly GuardConnection _guard = GuardConnection.Start(Path.Combine(AppContext.BaseDirectory, "mbr"));
 
     [Fact]
     public async Task Without_new_time_all_that_a_command_has_started_is_killed()
     {
         var left = await RunAsync("sleep 300");
 
-        _time.Write(CommandTime.After(TimeSpan.FromMilliseconds(100)));
+        _time.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMilliseconds(100)));
 
-        Assert.Equal(new CommandOutcome(137, IsOver: true), await OutcomeAsync());
+        Assert.Equal(new CommandOutcome(137, DeadlineExpired: true), await OutcomeAsync());
         Assert.True(HasEnded(left));
     }
 
@@ -49,7 +49,7 @@ public sealed class CommandGuardTests : IDisposable
     {
         var left = await RunAsync("while :; do sleep 0.01; done", before: "trap 'exit 5' TERM; ");
 
-        _guard.End();
+        _guard.RequestTermination();
 
         Assert.Equal(new CommandOutcome(5), await OutcomeAsync());
         Assert.True(HasEnded(left));
@@ -63,12 +63,12 @@ public sealed class CommandGuardTests : IDisposable
         await File.WriteAllTextAsync(program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         File.SetUnixFileMode(_folder, File.GetUnixFileMode(_folder) | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute);
-        using var guard = GuardLink.Start(program);
-        _time.Write(CommandTime.After(Limit));
-        guard.Run(new LockedWork("orders", 7, null, ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c", $"mkdir {begun}; sleep 1; exit 5"]), _time);
+        using var guard = GuardConnection.Start(program);
+        _time.Write(CommandDeadline.TimestampAfter(Limit));
+        guard.SendRequest(new GuardRequest("orders", 7, null, ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c", $"mkdir {begun}; sleep 1; exit 5"]), _time);
         Assert.True(SpinWait.SpinUntil(() => Directory.Exists(begun), Limit));
 
-        guard.End();
+        guard.RequestTermination();
 
         Assert.Equal(new CommandOutcome(5), await Task.Run(guard.ReadOutcome).WaitAsync(Limit));
     }
@@ -87,15 +87,15 @@ public sealed class CommandGuardTests : IDisposable
     {
         var file = Path.Combine(_folder, "left");
         var leave = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; do sleep 0.01; done";
-        _time.Write(CommandTime.After(Limit));
-        _guard.Run(new LockedWork("orders", 7, null, ["/bin/sh", "-c", $"{before}{leave}; {script}"]), _time);
-        for (var until = CommandTime.After(Limit); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandTime.Until(until) > TimeSpan.Zero, "nothing was started");
-        var left = ProcessEntry.Of(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
+        _time.Write(CommandDeadline.TimestampAfter(Limit));
+        _guard.SendRequest(new GuardRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{leave}; {script}"]), _time);
+        for (var until = CommandDeadline.TimestampAfter(Limit); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "nothing was started");
+        var left = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
         await File.WriteAllTextAsync($"{file}.known", "");
         return left;
     }
 
     private Task<CommandOutcome?> OutcomeAsync() => Task.Run(_guard.ReadOutcome).WaitAsync(Limit);
 
-    private static bool HasEnded(ProcessKey process) => ProcessEntry.Of(process.Id) is not { IsGone: false } entry || entry.Key != process;
+    private static bool HasEnded(ProcessKey process) => ProcessEntry.Read(process.Id) is not { IsZombie: false } entry || entry.Key != process;
 }

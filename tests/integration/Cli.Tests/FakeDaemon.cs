@@ -103,7 +103,7 @@ internal sealed class FakeDaemon
     public static RpcException Error(StatusCode code, string detail) => new(new global::Grpc.Core.Status(code, detail));
 
     /// <summary>Calls to it without a socket.</summary>
-    public InMemoryCalls Calls => new(static () => CancellationToken.None, binder =>
+    public InMemoryCallInvoker Calls => new(static () => CancellationToken.None, binder =>
     {
         MembershipService.BindService(binder, new RingCalls(this));
         QuorumService.BindService(binder, new QuorumCalls(this));
@@ -377,7 +377,7 @@ internal sealed class FakeConnector : IDaemonConnector
             ? Task.FromResult(MembershipClient.Create(options, static () => new Random(1), daemon.Calls))
             : throw new CliException(ErrorCatalogue.SocketMissing, ("socket", options.Endpoint));
 
-    public int? ProcessOf(string socket) => Environment.ProcessId;
+    public int? GetListenerProcessId(string socket) => Environment.ProcessId;
 }
 
 /// <summary>Connects to a daemon that accepts and never says a word.</summary>
@@ -389,5 +389,5 @@ internal sealed class SilentConnector : IDaemonConnector
         throw new InvalidOperationException("the delay only ends by cancellation");
     }
 
-    public int? ProcessOf(string socket) => null;
+    public int? GetListenerProcessId(string socket) => null;
 }

@@ -27,7 +27,7 @@ public sealed class HeartbeatImportTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private void Write(string configuration = Tutorial, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.Secret, string folder = "ha.d")
+    private void Write(string configuration = Tutorial, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.SecretMode, string folder = "ha.d")
     {
         Directory.CreateDirectory(_scratch[folder]);
         File.WriteAllText(_scratch[$"{folder}/ha.cf"], configuration);
@@ -37,9 +37,9 @@ public sealed class HeartbeatImportTests : IDisposable
         File.SetUnixFileMode(_scratch[$"{folder}/authkeys"], mode);
     }
 
-    private Task<MbrRun> Import(params string[] more) => Import(ThisMachine.Unknown, more);
+    private Task<MbrRun> Import(params string[] more) => Import(LocalHost.Unknown, more);
 
-    private Task<MbrRun> Import(ThisMachine machine, params string[] more) => MbrRun.With(
+    private Task<MbrRun> Import(LocalHost machine, params string[] more) => MbrRun.With(
         new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Machine = machine },
         ["config", "import", _scratch["ha.d"], .. more]);
 
@@ -117,7 +117,7 @@ public sealed class HeartbeatImportTests : IDisposable
     {
         Write("bcast eth0\nnode node1 node2\n", resources);
 
-        var run = await Import(new ThisMachine("elsewhere", [], static file => file == "/lib/systemd/system/nginx.service"), "--nodes", "node1=10.0.0.1,node2=10.0.0.2");
+        var run = await Import(new LocalHost("elsewhere", [], static file => file == "/lib/systemd/system/nginx.service"), "--nodes", "node1=10.0.0.1,node2=10.0.0.2");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -182,13 +182,13 @@ public sealed class HeartbeatImportTests : IDisposable
     public async Task The_password_of_a_power_device_goes_into_a_file_of_its_own()
     {
         Write("bcast eth0\nnode node1 node2\nstonith external/ipmi /etc/ha.d/ipmi\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
-        var machine = new ThisMachine("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
+        var machine = new LocalHost("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
 
         var run = await Import(machine, "--nodes", "node1=10.0.0.1,node2=10.0.0.2", "--out", _scratch.Folder);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Equal("geheim\n", await File.ReadAllTextAsync(_scratch["fence-2.secret"]));
-        Assert.Equal(NewFile.Secret, File.GetUnixFileMode(_scratch["fence-2.secret"]));
+        Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch["fence-2.secret"]));
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
         Assert.Contains("secret_file: \"fence-2.secret\"", text, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
@@ -237,7 +237,7 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData(UnixFileMode.OtherWrite, 0)]
     public async Task Keys_that_others_may_read_are_refused(UnixFileMode more, int exitCode)
     {
-        Write(mode: NewFile.Secret | more);
+        Write(mode: NewFile.SecretMode | more);
 
         Assert.Equal(exitCode, (await Import(Addresses)).ExitCode);
     }
@@ -264,7 +264,7 @@ public sealed class HeartbeatImportTests : IDisposable
     public async Task On_a_node_ucast_says_all_addresses(string media)
     {
         Write($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
-        var machine = new ThisMachine("node1", [new OwnAddress("eth0", IPAddress.Parse("10.0.0.1")), new OwnAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
+        var machine = new LocalHost("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1")), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
 
         var run = await Import(machine);
 
@@ -273,7 +273,7 @@ public sealed class HeartbeatImportTests : IDisposable
         Assert.Contains("{ name: \"node2\", id: 2, links: [\"10.0.0.2:5405\", \"192.168.1.2:5405\"] }", run.Output, StringComparison.Ordinal);
     }
 
-    private static readonly ThisMachine TwoCables = new("node1", [new OwnAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new OwnAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new OwnAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
+    private static readonly LocalHost TwoCables = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
 
     // The names lie in the network of eth0. The machine serves 10.0.0.100 while the operator types this.
     [Theory]

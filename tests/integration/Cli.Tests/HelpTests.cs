@@ -11,9 +11,9 @@ public sealed partial class HelpTests : IDisposable
 {
     private readonly Scratch _scratch = new();
 
-    private static CommandShape Tree => CommandShape.Of(Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
+    private static CommandDescriptor Tree => CommandDescriptor.From(Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
 
-    public static TheoryData<string> Commands => [.. Tree.All().Where(static command => command is { Runs: true, Path.Length: > 0 }).Select(static command => command.Path)];
+    public static TheoryData<string> Commands => [.. Tree.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }).Select(static command => command.Path)];
 
     public void Dispose() => _scratch.Dispose();
 
@@ -71,10 +71,10 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public void Rows_of_the_manual_are_read_without_its_marks()
     {
-        var row = Assert.Single(ManualRow.Parse("| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"), static row => row.Names[0] != "kind");
+        var row = Assert.Single(DocumentationEntry.Parse("| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"), static row => row.Names[0] != "kind");
 
         Assert.Equal(("node-lost", "warning", "a | b", "mbr x"), (row.Names[0], row.Level, row.Meaning, row.Fix));
-        Assert.True(ManualRow.Events.Count > 50);
+        Assert.True(DocumentationEntry.Events.Count > 50);
     }
 
     [Theory]
@@ -160,7 +160,7 @@ public sealed partial class HelpTests : IDisposable
         var script = (await Run("completion", shell)).Output;
         await File.WriteAllTextAsync(_scratch["script"], script);
 
-        Assert.All(Tree.All().Where(static command => command.Path.Length > 0), command =>
+        Assert.All(Tree.SelfAndDescendants().Where(static command => command.Path.Length > 0), command =>
         {
             Assert.Contains("/" + command.Path.Replace(' ', '/'), script, StringComparison.Ordinal);
             Assert.All(command.Options, option => Assert.Contains(shell == "fish" && option.Name.StartsWith("--", StringComparison.Ordinal) ? $"-l {option.Name[2..]}" : option.Name, script, StringComparison.Ordinal));
@@ -184,7 +184,7 @@ public sealed partial class HelpTests : IDisposable
         var pages = Directory.GetFiles(_scratch["man"]);
         Assert.Contains(_scratch["man/mbr.1"], pages);
         Assert.Contains(_scratch["man/membershipd.8"], pages);
-        Assert.All(Tree.Commands, command => Assert.Contains(_scratch[$"man/mbr-{command.Name}.1"], pages));
+        Assert.All(Tree.Subcommands, command => Assert.Contains(_scratch[$"man/mbr-{command.Name}.1"], pages));
         Assert.All(pages, page =>
         {
             var text = File.ReadAllText(page);
@@ -200,7 +200,7 @@ public sealed partial class HelpTests : IDisposable
     [MemberData(nameof(Commands))]
     public async Task Every_command_is_in_the_manual_and_in_the_table_of_the_documentation(string path)
     {
-        var command = Tree.All().Single(each => each.Path == path);
+        var command = Tree.SelfAndDescendants().Single(each => each.Path == path);
         var page = (await Run("man", $"mbr-{path.Split(' ')[0]}")).Output.Replace("\\-", "-", StringComparison.Ordinal);
         var table = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs/operating/cli.md"));
 

@@ -54,12 +54,12 @@ public sealed class HistoryTests
         var lost = new HistoryEvent { UnixMs = 1_797_822_719_000, Kind = "view", Text = "n1 is lost", About = { "n1" }, Id = "1.9 lost" };
         var alone = new HistoryEvent { UnixMs = 1_797_822_779_500, Kind = "no-quorum", Text = "n3 has no quorum", About = { "n3" } };
         var n3 = new GetHistoryResponse { Node = "n3", Events = { new HistoryEvent(lost) { UnixMs = lost.UnixMs + 60_000 }, alone } };
-        var joined = JoinedHistory.Of([new GetHistoryResponse { Node = "n2", Events = { lost, Moved } }, n3]);
+        var joined = MergedHistory.Merge([new GetHistoryResponse { Node = "n2", Events = { lost, Moved } }, n3]);
 
-        Assert.Equal(["n1 is lost", "n3 has no quorum", Moved.Text], joined.Events.Select(happened => happened.What.Text));
+        Assert.Equal(["n1 is lost", "n3 has no quorum", Moved.Text], joined.Events.Select(happened => happened.Event.Text));
         Assert.Equal(["n2", "n3"], joined.Events[0].SeenBy);
         Assert.Equal(alone.UnixMs - 60_000, joined.Events[1].At.ToUnixTimeMilliseconds());
-        Assert.StartsWith("the clock of n3 is 60s ahead of that of n2", Assert.Single(joined.Clocks), StringComparison.Ordinal);
+        Assert.StartsWith("the clock of n3 is 60s ahead of that of n2", Assert.Single(joined.ClockWarnings), StringComparison.Ordinal);
     }
 
     [Fact]

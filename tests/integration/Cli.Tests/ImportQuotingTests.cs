@@ -17,7 +17,7 @@ public sealed class ImportQuotingTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch[file], text);
         var run = await MbrRun.With(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Machine = ThisMachine.Unknown },
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Machine = LocalHost.Unknown },
             "config", "import", _scratch[file], "--nodes", "n1=10.0.0.1,n2=10.0.0.2");
         Assert.True(run.ExitCode == 0, run.Error);
         return isTold ? run.Error : run.Output;
@@ -27,7 +27,7 @@ public sealed class ImportQuotingTests : IDisposable
     {
         File.WriteAllText(_scratch["ha.cf"], HeartbeatMain);
         File.WriteAllText(_scratch["authkeys"], "auth 1\n1 crc");
-        File.SetUnixFileMode(_scratch["authkeys"], NewFile.Secret);
+        File.SetUnixFileMode(_scratch["authkeys"], NewFile.SecretMode);
     }
 
     private static YamlNode Yaml(string text)

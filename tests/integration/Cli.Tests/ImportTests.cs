@@ -71,9 +71,9 @@ public sealed class ImportTests : IDisposable
         var notes = new List<ImportNote>();
         var root = CorosyncFile.Read(bytes, notes);
 
-        CorosyncImport.Run(root, new ImportChoices(null, [new Configuration.NodeEntry("n1", ["10.0.0.1:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
+        CorosyncImport.Run(root, new ImportOptions(null, [new Configuration.NodeEntry("n1", ["10.0.0.1:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
 
-        Assert.All(root.All().SelectMany(static section => section.Entries), entry => Assert.True(entry.IsUsed || notes.Exists(note => note.Line == entry.Line), $"line {entry.Line}"));
+        Assert.All(root.DescendantsAndSelf().SelectMany(static section => section.Entries), entry => Assert.True(entry.IsUsed || notes.Exists(note => note.Line == entry.Line), $"line {entry.Line}"));
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class ImportTests : IDisposable
         Assert.Equal(await File.ReadAllTextAsync(_scratch["new/membership.yaml"]), run.Json.GetProperty("configuration").GetString());
         Assert.Equal([_scratch["new/membership.yaml"], _scratch["new/web.key"]], run.Json.GetProperty("files").EnumerateArray().Select(static file => file.GetString()));
         Assert.Equal(2, run.Json.GetProperty("notes")[0].GetProperty("line").GetInt32());
-        Assert.Equal(NewFile.Secret, File.GetUnixFileMode(_scratch["new/web.key"]));
+        Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch["new/web.key"]));
     }
 
     [Fact]
@@ -277,7 +277,7 @@ public sealed class ImportTests : IDisposable
         var root = CorosyncFile.Read(Encoding.UTF8.GetBytes($"totem {{\n{lines}\n}}\nnodelist {{\nnode {{\nring0_addr: alpha\n}}\n}}\n"), notes);
         IReadOnlyList<IPAddress> found = [.. new[] { "127.0.1.1", "fe80::1", "10.9.9.9", "fd00::1" }.Select(IPAddress.Parse)];
 
-        var made = CorosyncImport.Run(root, new ImportChoices(null, [], new Dictionary<string, IReadOnlyList<IPAddress>> { ["alpha"] = found }), notes);
+        var made = CorosyncImport.Run(root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<IPAddress>> { ["alpha"] = found }), notes);
 
         Assert.Equal(link, made?.Nodes[0].Links[0].ToString());
         Assert.Contains(notes, static note => note.Text.Contains("(choose with --address alpha=ADDRESS)", StringComparison.Ordinal));
@@ -388,9 +388,9 @@ public sealed class ImportTests : IDisposable
             var bytes = Mutate(samples[random.Next(samples.Count)], lines, random);
             var notes = new List<ImportNote>();
             var root = CorosyncFile.Read(bytes, notes);
-            var configuration = CorosyncImport.Run(root, new ImportChoices(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
+            var configuration = CorosyncImport.Run(root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
 
-            Assert.Equal(configuration is null, notes.Exists(static note => note.IsMistake));
+            Assert.Equal(configuration is null, notes.Exists(static note => note.IsError));
             Assert.All(notes, note => Assert.InRange(note.Line, 0, bytes.Count(static each => each == '\n') + 1));
             if (configuration is null)
                 continue;

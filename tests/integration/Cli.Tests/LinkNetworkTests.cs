@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests;
 /// <summary>One link is one network: what this machine can tell of it, and who is told.</summary>
 public sealed class LinkNetworkTests : IDisposable
 {
-    private static readonly OwnAddress[] Own =
+    private static readonly LocalAddress[] Own =
     [
         new("eth0", IPAddress.Parse("10.0.0.1"), 24), new("eth0", IPAddress.Parse("172.16.0.1"), 16), new("eth1", IPAddress.Parse("192.168.1.1"), 24),
         new("eth2", IPAddress.Parse("10.0.0.9"), 24), new("eth3", IPAddress.Parse("172.16.5.1"), 24), new("eth1", IPAddress.Parse("fd00:1::1"), 64),
@@ -30,14 +30,14 @@ public sealed class LinkNetworkTests : IDisposable
     {
         static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) => (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
 
-        Assert.Equal(isMixed, LinkNetworks.Mixed([Node("n1", first), Node("n2", second)], Own).Any());
+        Assert.Equal(isMixed, LinkNetworks.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], Own).Any());
     }
 
     [Fact]
     public async Task A_new_configuration_with_such_a_link_has_a_warning()
     {
         var run = await MbrRun.With(
-            new MbrSetup(new FakeConnector()) { Machine = new ThisMachine("n1", Own, static _ => false) },
+            new MbrSetup(new FakeConnector()) { Machine = new LocalHost("n1", Own, static _ => false) },
             "config", "init", "--cluster", "web", "--nodes", "n1=10.0.0.1+192.168.1.1,n2=10.0.0.2+10.0.0.3", "--out", _scratch.Folder);
 
         Assert.Equal(0, run.ExitCode);

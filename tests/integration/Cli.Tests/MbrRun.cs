@@ -31,10 +31,10 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
             Terminal = setup.Terminal,
             Environment = name => setup.Environment.GetValueOrDefault(name),
             InputIsRedirected = setup.Input is not null,
-            ErrorIsWatched = setup.ErrorIsWatched,
+            ErrorIsTerminal = setup.ErrorIsWatched,
             Time = setup.Time,
-            ProgramFolder = setup.ProgramFolder,
-            Machine = () => setup.Machine,
+            ProgramDirectory = setup.ProgramFolder,
+            InspectLocalHost = () => setup.Machine,
         };
         var exitCode = await HeartbeatPrograms.RunAsync(setup.StartedAs, arguments, host, stop.Token);
         var run = new MbrRun(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
@@ -65,7 +65,7 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
     public string ProgramFolder { get; init; } = "/nonexistent";
 
     /// <summary>What an import finds on this machine.</summary>
-    public ThisMachine Machine { get; init; } = ThisMachine.Unknown;
+    public LocalHost Machine { get; init; } = LocalHost.Unknown;
 
     public TimeProvider Time { get; init; } = new StoppedClock();
 

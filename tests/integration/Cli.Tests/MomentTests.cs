@@ -113,7 +113,7 @@ public sealed class MomentTests
         }
     }
 
-    private static long Read(string text, string now = Noon) => Moment.Read(
+    private static long Read(string text, string now = Noon) => TimeArgument.Parse(
         new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector(), Time = new BerlinClock(now) }, "--at", text);
 
     private static long Instant(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();

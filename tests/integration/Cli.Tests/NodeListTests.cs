@@ -11,12 +11,12 @@ public class NodeListTests
 
     private static ListedNode Node(string name, uint id, params string[] links) => new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
 
-    private static string Add(string text, ListedNode node) => new NodeListText("m.yaml", text).With(node);
+    private static string Add(string text, ListedNode node) => new NodeListEditor("m.yaml", text).WithNode(node);
 
     private static string Remove(string text, string name)
     {
-        var list = new NodeListText("m.yaml", text);
-        return list.Without(list.Listed.Single(node => node.Name == name));
+        var list = new NodeListEditor("m.yaml", text);
+        return list.WithoutNode(list.Listed.Single(node => node.Name == name));
     }
 
     /// <summary>Layouts, each with the lines that a third node adds behind the mark §.</summary>
@@ -44,10 +44,10 @@ public class NodeListTests
             var removed = Remove(added, "n3");
 
             Assert.Equal(after, added);
-            Assert.Equal(added, new NodeListText("", removed) is var left && left.Listed.Count == 2 ? AddAgain(left) : null);
+            Assert.Equal(added, new NodeListEditor("", removed) is var left && left.Listed.Count == 2 ? AddAgain(left) : null);
         }
 
-        static string AddAgain(NodeListText text) => text.With(Node("n3", text.IdFor("n3"), "10.0.0.3:5405"));
+        static string AddAgain(NodeListEditor text) => text.WithNode(Node("n3", text.ChooseId("n3"), "10.0.0.3:5405"));
     }
 
     [Fact]
@@ -78,8 +78,8 @@ public class NodeListTests
         Assert.Equal(["n1", "n2", "n3"], parsed.RootElement.GetProperty("nodes").EnumerateArray().Select(static node => node.GetProperty("name").GetString()));
         Assert.Equal(2, parsed.RootElement.GetProperty("nodes")[2].GetProperty("votes").GetInt32());
         Assert.Equal(Two, Remove(three, "n3"));
-        Assert.Equal(["n2", "n3"], new NodeListText("", Remove(three, "n1")).Listed.Select(static node => node.Name));
-        Assert.Equal(["n1", "n3"], new NodeListText("", Remove(three, "n2")).Listed.Select(static node => node.Name));
+        Assert.Equal(["n2", "n3"], new NodeListEditor("", Remove(three, "n1")).Listed.Select(static node => node.Name));
+        Assert.Equal(["n1", "n3"], new NodeListEditor("", Remove(three, "n2")).Listed.Select(static node => node.Name));
         using var shorter = System.Text.Json.JsonDocument.Parse(Remove(three, "n2"));
     }
 
@@ -121,9 +121,9 @@ public class NodeListTests
         const string Three = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:1\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:1\"] }\n  - { name: n3, id: 7, links: [\"10.0.0.3:1\"] }\nx: 1\n";
 
         var two = Remove(Three, "n3");
-        var list = new NodeListText("", two);
+        var list = new NodeListEditor("", two);
 
-        Assert.Equal((8U, 7U), (list.IdFor("n4"), list.IdFor("n3")));
+        Assert.Equal((8U, 7U), (list.ChooseId("n4"), list.ChooseId("n3")));
         Assert.Equal(Three, Add(two, Node("n3", 7, "10.0.0.3:1")));
         Assert.Equal(Three, Add(Remove(Three, "n1"), Node("n1", 1, "10.0.0.1:1")));
     }

@@ -192,7 +192,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         Assert.Contains("secret_files: { community: \"fence-1.secret\", snmp_priv_passwd: \"fence-2.secret\" }", text,
             StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
-        Assert.Equal(("geheim\n", NewFile.Secret),
+        Assert.Equal(("geheim\n", NewFile.SecretMode),
             (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
     }
 
@@ -201,10 +201,10 @@ public sealed class PacemakerFenceImportTests : IDisposable
     {
         var notes = new List<Import.ImportNote>();
         var file = Import.Corosync.PacemakerFile.Read("crm", Mapped + "rechecks=5 inet4-only=1", notes);
-        var cluster = new Import.ImportedConfiguration { Cluster = "c", Source = "", OldKey = "", Quorum = [], Nodes = [new(1, "n1", [], 1)] };
+        var cluster = new Import.ImportedConfiguration { Cluster = "c", Source = "", NewKeyReason = "", Quorum = [], Nodes = [new(1, "n1", [], 1)] };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
-        var imported = Import.Corosync.PacemakerPower.AddTo(cluster, file, notes, agents);
+        var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
 
         Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].Fence[0][0].Parameters);
         Assert.Contains(notes, static note => note.Text.EndsWith("has no such parameter: rechecks", StringComparison.Ordinal));
@@ -226,7 +226,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         {
             Cluster = "c",
             Source = "",
-            OldKey = "",
+            NewKeyReason = "",
             Quorum = [],
             Nodes = [new(1, "n1", [], 1), new(2, "n2", [], 1)],
         };
@@ -234,7 +234,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         {
             var (text, notes) = (string.Join(' ', random.GetItems(words, random.Next(1, 12))), new List<Import.ImportNote>());
 
-            var imported = Import.Corosync.PacemakerPower.AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
+            var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
 
             Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
         }

@@ -66,7 +66,7 @@ public sealed class PacemakerImportTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["corosync.conf"], Corosync);
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
-        return await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = ThisMachine.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
+        return await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = LocalHost.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class PacemakerImportTests : IDisposable
         const string Supplies = "{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"3\", secret_file: \"fence-1.secret\" }, { agent: \"fence_apc\", ipaddr: \"10.0.9.9\", plug: \"3\", secret_file: \"fence-1.secret\" }";
         Assert.Contains($"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: \"fence-1.secret\" }}, [{Supplies}]] }}", text, StringComparison.Ordinal);
         Assert.Contains("id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"4\"", text, StringComparison.Ordinal);
-        Assert.Equal(("geheim\n", NewFile.Secret), (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
+        Assert.Equal(("geheim\n", NewFile.SecretMode), (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
         Assert.Contains("stonith:fence_scsi disks: left out, because it does not make certain that a machine is off: it takes away disks", run.Error, StringComparison.Ordinal);
         Assert.Contains("stonith:fence_ipmilan board: its delay is left out", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);

@@ -89,20 +89,20 @@ public sealed class PageTests
 
     private FakeDaemon Daemon() => new() { Status = Clusters.Healthy(), Resources = _table, History = static _ => new GetHistoryResponse(), WhatIf = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 }, Verdicts = { new Quorum { Quorate = true } } };
 
-    private sealed class OpenPage(MembershipClient daemon, OwnPage page, HttpClient browser) : IAsyncDisposable
+    private sealed class OpenPage(MembershipClient daemon, LocalPageServer page, HttpClient browser) : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
         private Task _running = Task.CompletedTask;
 
         public HttpClient Browser => browser;
 
-        public string Secret => page.AddressWithSecret.Split('#')[1];
+        public string Secret => page.UrlWithToken.Split('#')[1];
 
         public static async Task<OpenPage> OfAsync(FakeDaemon fake, bool knowsSecret = false)
         {
             var daemon = await FakeConnector.To(fake).ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
-            var page = OwnPage.Open(daemon, 0);
-            var browser = new HttpClient { BaseAddress = new Uri(page.Address) };
+            var page = LocalPageServer.Open(daemon, 0);
+            var browser = new HttpClient { BaseAddress = new Uri(page.Url) };
             var open = new OpenPage(daemon, page, browser);
             if (knowsSecret) browser.DefaultRequestHeaders.Add("X-Membership-Secret", open.Secret);
             open._running = page.RunAsync(open._stop.Token);

@@ -199,13 +199,13 @@ public sealed class ProblemTests
     [Fact]
     public void What_is_over_is_told_once()
     {
-        var (changes, status) = (new ProblemChanges(), Clusters.Degraded());
-        changes.Since(ProblemList.Of(status));
+        var (changes, status) = (new ProblemChangeTracker(), Clusters.Degraded());
+        changes.Update(ProblemList.FromStatus(status));
         status.Problems[0].Text = "n3 was stopped 5 s ago.";
         status.Problems.RemoveAt(1);
 
-        Assert.Equal(["over: Link B between n2 and n4 is down."], changes.Since(ProblemList.Of(status)));
-        Assert.Empty(changes.Since(ProblemList.Of(status)));
+        Assert.Equal(["over: Link B between n2 and n4 is down."], changes.Update(ProblemList.FromStatus(status)));
+        Assert.Empty(changes.Update(ProblemList.FromStatus(status)));
     }
 
     [Theory]

@@ -220,8 +220,8 @@ public sealed class RingTests
         Span<byte> shorter = stackalloc byte[9];
         Span<byte> longer = stackalloc byte[32];
 
-        Ring.Payload.Fill(shorter, 1, 2);
-        Ring.Payload.Fill(longer, 1, 2);
+        Ring.PayloadGenerator.Fill(shorter, 1, 2);
+        Ring.PayloadGenerator.Fill(longer, 1, 2);
 
         Assert.True(longer.StartsWith(shorter));
         Assert.Equal("9e080957", Convert.ToHexStringLower(SHA256.HashData(longer))[..8]);

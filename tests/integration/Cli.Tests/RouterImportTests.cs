@@ -38,7 +38,7 @@ public sealed class RouterImportTests : IDisposable
 
         """;
 
-    private static readonly ThisMachine Machine = new("lb1", [new OwnAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
+    private static readonly LocalHost Machine = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
     {
         ReadText = static file => file == "/etc/ends.sh" ? "#!/bin/sh\n# systemctl stop keepalived\nsystemctl restart keepalived\n" : null,
     };

@@ -11,7 +11,7 @@ public sealed class ScriptCompatibilityTests
     {
         var shared = (
             from error in ErrorCatalogue.All
-            from logEvent in ManualRow.Events
+            from logEvent in DocumentationEntry.Events
             where logEvent.Names.Contains(error.Code["MB".Length..])
             select (error, logEvent)).ToList();
 
@@ -23,7 +23,7 @@ public sealed class ScriptCompatibilityTests
 
             Assert.Equal(
                 [
-                    ("code", error.Code), ("exit", $"{error.ExitCode}"), ("sentence", error.Sentence),
+                    ("code", error.Code), ("exit", $"{error.ExitCode}"), ("sentence", error.Message),
                     ("cause", error.Cause), ("fix", error.Fix),
                     ("event", number), ("level", logEvent.Level), ("event_sentence", logEvent.Meaning), ("event_fix", logEvent.Fix),
                 ],

@@ -128,13 +128,13 @@ public sealed class StatusScreenTests
     {
         var terminal = Terminal.Plain with { Width = 20, Height = 6 };
         var (screen, foot) = (new Screen(terminal), new Screen(terminal));
-        foot.Line(new Span("foot"));
-        screen.Line(new Span("head"));
-        screen.Latest(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<Span>)[new Span($" {number} happened just now, or so")]), foot.Height);
-        screen.Below(foot);
+        foot.AddLine(new Span("foot"));
+        screen.AddLine(new Span("head"));
+        screen.AddMostRecent(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<Span>)[new Span($" {number} happened just now, or so")]), foot.Height);
+        screen.Append(foot);
         var low = new Screen(terminal with { Height = 2 });
-        foreach (var line in (string[])["one", "two", "three"]) low.Line(new Span(line));
-        low.Below(foot);
+        foreach (var line in (string[])["one", "two", "three"]) low.AddLine(new Span(line));
+        low.Append(foot);
 
         Assert.Equal("head\n 8 happened just\n now, or so\n 9 happened just\n now, or so\nfoot\n", screen.ToString().Replace("\n   ", "\n ", StringComparison.Ordinal));
         Assert.Equal("one\nfoot\n", low.ToString());
@@ -189,7 +189,7 @@ public sealed class StatusScreenTests
     [InlineData("xterm-256color", null, true, false, false)]
     public void No_colour_and_no_redrawing_where_the_surroundings_forbid_it(string? term, string? noColor, bool redirected, bool live, bool colour)
     {
-        var terminal = Terminal.Of(redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
+        var terminal = Terminal.Create(redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
 
         Assert.Equal(live, terminal.IsLive);
         Assert.Equal(colour, terminal.HasColour);

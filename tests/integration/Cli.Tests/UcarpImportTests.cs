@@ -30,7 +30,7 @@ public sealed class UcarpImportTests : IDisposable
     private async Task<MbrRun> Run(string text, string? script = null)
     {
         await File.WriteAllTextAsync(_scratch["old"], text);
-        var machine = new ThisMachine("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
+        var machine = new LocalHost("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
         return await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = machine }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
     }
 
@@ -90,7 +90,7 @@ public sealed class UcarpImportTests : IDisposable
     public async Task A_machine_that_serves_the_address_knows_its_network()
     {
         await File.WriteAllTextAsync(_scratch["old"], Command);
-        var machine = new ThisMachine("gate1", [new OwnAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
+        var machine = new LocalHost("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
 
         var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = machine }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
 

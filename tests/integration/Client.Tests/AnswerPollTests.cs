@@ -6,7 +6,7 @@ namespace Membership.Client.Tests;
 public sealed class AnswerPollTests
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMicroseconds(300);
-    private readonly AnswerPoll _poll = new(Longest);
+    private readonly ResponseSpinPolicy _poll = new(Longest);
 
     [Fact]
     public void It_looks_only_while_answers_come_in_time() =>
@@ -16,9 +16,9 @@ public sealed class AnswerPollTests
     public void It_looks_no_longer_than_it_may()
     {
         Waits(_poll, hasAsked: true, Longest / 2);
-        _poll.Begin(hasAsked: true);
+        _poll.BeginWait(hasSentRequest: true);
 
-        Assert.Equal((true, false), (_poll.GoesOn(Longest * 0.9), _poll.GoesOn(Longest)));
+        Assert.Equal((true, false), (_poll.ShouldSpin(Longest * 0.9), _poll.ShouldSpin(Longest)));
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class AnswerPollTests
     [Fact]
     public void With_no_time_for_it_it_never_looks()
     {
-        var never = new AnswerPoll(TimeSpan.Zero);
+        var never = new ResponseSpinPolicy(TimeSpan.Zero);
 
         Assert.Equal([false, false], [Waits(never, hasAsked: true, TimeSpan.Zero), Waits(never, hasAsked: true, TimeSpan.Zero)]);
     }
@@ -45,11 +45,11 @@ public sealed class AnswerPollTests
         Assert.StartsWith("LockPollMax is", Assert.Single(new MembershipClientOptions { LockPollMax = TimeSpan.FromMilliseconds(milliseconds) }.Check()), StringComparison.Ordinal);
 
     // True: it began by looking.
-    private static bool Waits(AnswerPoll poll, bool hasAsked, TimeSpan took)
+    private static bool Waits(ResponseSpinPolicy poll, bool hasAsked, TimeSpan took)
     {
-        poll.Begin(hasAsked);
-        var looks = poll.GoesOn(TimeSpan.Zero);
-        poll.End(took);
+        poll.BeginWait(hasAsked);
+        var looks = poll.ShouldSpin(TimeSpan.Zero);
+        poll.EndWait(took);
         return looks;
     }
 }

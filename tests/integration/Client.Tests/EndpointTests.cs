@@ -12,7 +12,7 @@ public sealed class EndpointTests
     public void Commas_stand_between_endpoints_and_may_be_in_a_path(string text, int count)
     {
         var endpoint = Endpoint.Parse(text);
-        Assert.Equal(count, endpoint is Endpoint.Several several ? several.All.Count : 1);
+        Assert.Equal(count, endpoint is Endpoint.Multiple several ? several.All.Count : 1);
     }
 
     [Theory]

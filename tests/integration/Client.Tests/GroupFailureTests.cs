@@ -62,7 +62,7 @@ public sealed class GroupFailureTests
         await using var client = daemon.Client(options => options with { GroupOutstandingMax = 1 });
         await using var group = await client.JoinAsync("orders");
         var written = group.SendAsync(Bytes("written"));
-        await EventuallyAsync(() => written.IsCompleted || client.GroupsOnTheirWay == 1);
+        await EventuallyAsync(() => written.IsCompleted || client.OutstandingGroupMessages == 1);
         var waiting = group.SendAsync(Bytes("waiting"));
 
         await daemon.GoAsync();

@@ -21,7 +21,7 @@ public sealed class GroupStreamTests
         for (int number = 0; number < count; number++)
         {
             receipts.Add(await group.PostAsync(Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture))));
-            Assert.True(client.GroupsOnTheirWay <= 500);
+            Assert.True(client.OutstandingGroupMessages <= 500);
         }
         var places = await Task.WhenAll(receipts).WaitAsync(Patience);
         var seen = (await reading).OfType<GroupUpdate.Message>().ToList();
@@ -56,7 +56,7 @@ public sealed class GroupStreamTests
         await using var group = await client.JoinAsync("orders");
 
         var sends = Enumerable.Range(0, 5).Select(_ => group.SendAsync(new byte[1])).ToArray();
-        Assert.Equal(2, client.GroupsOnTheirWay);
+        Assert.Equal(2, client.OutstandingGroupMessages);
         daemon.Groups.Hold.SetResult();
 
         await Task.WhenAll(sends).WaitAsync(Patience);

@@ -11,7 +11,7 @@ public sealed class InPlaceTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    private readonly Channel<Arrival> _updates = Channel.CreateUnbounded<Arrival>();
+    private readonly Channel<QueuedUpdate> _updates = Channel.CreateUnbounded<QueuedUpdate>();
     private readonly ReadSignal _news = new();
     private readonly List<string> _seen = [];
 
@@ -94,12 +94,12 @@ public sealed class InPlaceTests
     [InlineData(false, 0, 3)]
     public async Task The_reading_thread_calls_the_handler_only_while_nothing_waits_and_its_time_lasts(bool isWaiting, long until, int left)
     {
-        var lent = new LentHandler(_updates.Reader, _news);
+        var lent = new InlineMessageHandler(_updates.Reader, _news);
         var waiting = lent.WaitAsync(message => _seen.Add($"{Text(message)} {message.Position} {message.Counter} {message.StreamPosition}"));
         if (isWaiting) _updates.Writer.TryWrite(default);
 
         Assert.Equal(left, Call(lent, until));
-        _news.Raise(isHere: true);
+        _news.Raise(inline: true);
         await waiting;
 
         Assert.Equal(3, Call(lent, long.MaxValue));
@@ -109,13 +109,13 @@ public sealed class InPlaceTests
     [Fact]
     public async Task The_loop_does_not_go_on_while_its_handler_runs()
     {
-        var lent = new LentHandler(_updates.Reader, _news);
+        var lent = new InlineMessageHandler(_updates.Reader, _news);
         Task? waiting = null;
         bool wentOn = false;
         waiting = lent.WaitAsync(_ =>
         {
-            _news.Raise(isHere: false);
-            Assert.True(SpinWait.SpinUntil(() => !lent.IsThere, Patience));
+            _news.Raise(inline: false);
+            Assert.True(SpinWait.SpinUntil(() => !lent.IsAvailable, Patience));
             wentOn = SpinWait.SpinUntil(() => waiting!.IsCompleted, 50);   // set before any call
         }).AsTask();
 
@@ -125,10 +125,10 @@ public sealed class InPlaceTests
     }
 
     // Returns how many of three messages were not handed out.
-    private static int Call(LentHandler lent, long until)
+    private static int Call(InlineMessageHandler lent, long until)
     {
-        var run = new SessionDecoder().Messages(new SessionEvent(new GroupEvent { Position = 20, Message = Run("a", "", "c") }.ToByteArray()));
-        lent.Call(ref run, until);
+        var run = new SessionDecoder().DecodeMessages(new SessionEvent(new GroupEvent { Position = 20, Message = Run("a", "", "c") }.ToByteArray()));
+        lent.Dispatch(ref run, until);
         return run.Count;
     }
 

@@ -28,13 +28,13 @@ public sealed class LockTimeTests
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var next = await NextCallAsync(other);
         Assert.NotNull((await next.NextAsync()).Resume);
-        await UntilAsync(() => held.Left > Lease * 0.95);
+        await UntilAsync(() => held.RemainingLease > Lease * 0.95);
         _time.Pass(Lease * 0.95);
         Assert.True(held.IsHeld);
 
         await next.GrantAsync(asked, 7);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        await UntilAsync(() => held.Left == Lease);
+        await UntilAsync(() => held.RemainingLease == Lease);
         Assert.False(held.Lost.IsCancellationRequested);
     }
 
@@ -56,7 +56,7 @@ public sealed class LockTimeTests
         _time.Pass(Lease / 2);
         await call.GiveTimeAsync((ulong)_time.GetTimestamp(), Lease);
         await call.GiveTimeAsync(before, Lease * 1.1);   // by which the test sees that the first answer was heard
-        await UntilAsync(() => held.Left == Lease * 0.6);
+        await UntilAsync(() => held.RemainingLease == Lease * 0.6);
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class LockTimeTests
         Assert.False(acquiring.IsCompleted);
 
         await call.GiveTimeAsync((ulong)_time.GetTimestamp(), Lease);
-        Assert.Equal(Lease, (await acquiring.WaitAsync(Patience)).Left);
+        Assert.Equal(Lease, (await acquiring.WaitAsync(Patience)).RemainingLease);
     }
 
     private static async Task<LockCall> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);

@@ -14,7 +14,7 @@ public sealed class LockWaitsTests
             Lock("d", holder: 7, 8), Lock("e", holder: 8, 7),
             Lock("f", holder: 9, 10), Lock("g", holder: 10, 11),                               // a chain
         ];
-        var circles = LockWaits.Circles(locks).Select(static circle => string.Join(" ", circle.Select(static wait => $"{wait.Program.Session}:{wait.Name}")));
+        var circles = WaitForGraph.FindCycles(locks).Select(static circle => string.Join(" ", circle.Select(static wait => $"{wait.Waiter.Session}:{wait.Name}")));
         Assert.Equal(["1:c 3:b 2:a", "7:e 8:d"], circles);
     }
 
@@ -23,9 +23,9 @@ public sealed class LockWaitsTests
     {
         var (kept, lost) = (Lock("a", holder: 1, 2), Lock("b", holder: 2, 1));
         kept.Holders[0].Keeps = true;
-        Assert.Empty(LockWaits.Circles([kept, lost]));
+        Assert.Empty(WaitForGraph.FindCycles([kept, lost]));
         (kept.Holders[0].Keeps, lost.Holders[0].Lost) = (false, true);
-        Assert.Empty(LockWaits.Circles([kept, lost]));
+        Assert.Empty(WaitForGraph.FindCycles([kept, lost]));
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class LockWaitsTests
         slots.Holders.Add(new V1.LockPlace { Node = 1, Session = 2 });
         foreach (var place in slots.Holders.Concat(slots.Waiting)) place.Slots = 2;
 
-        Assert.Empty(LockWaits.Circles([slots, other]));
+        Assert.Empty(WaitForGraph.FindCycles([slots, other]));
     }
 
     [Fact]
@@ -43,10 +43,10 @@ public sealed class LockWaitsTests
     {
         var (mailer, order) = (Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1));
         (mailer.Holders[0].Election, mailer.Waiting[0].Election) = (true, true);
-        Assert.Empty(LockWaits.Circles([mailer, order]));
+        Assert.Empty(WaitForGraph.FindCycles([mailer, order]));
 
         mailer.Waiting[0].Election = false;
-        Assert.Single(LockWaits.Circles([mailer, order]));
+        Assert.Single(WaitForGraph.FindCycles([mailer, order]));
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class LockWaitsTests
     {
         var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };
 
-        Assert.Contains(expected, LockWaits.Explain("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
+        Assert.Contains(expected, WaitForGraph.Explain("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
     }
 
     private static LockStatus Lock(string name, uint holder, params uint[] waiting) =>

@@ -46,7 +46,7 @@ public sealed class QuorumTests
         var asked = clock.GetTimestamp();
         clock.Now += TimeSpan.FromMilliseconds(300); // the answer took so long
 
-        var time = ExclusiveTime.Of(answer, clock, asked, isLocal: true);
+        var time = ExclusiveTime.FromQuorum(answer, clock, asked, isLocal: true);
 
         Assert.Equal((true, TimeSpan.FromMilliseconds(1700)), (time.IsNow, time.Left));
         clock.Now += TimeSpan.FromMilliseconds(1699);
@@ -61,7 +61,7 @@ public sealed class QuorumTests
         var clock = new HandClock();
         var answer = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 8000, ExclusiveInMs = 800 };
 
-        var time = ExclusiveTime.Of(answer, clock, clock.GetTimestamp(), isLocal: false);
+        var time = ExclusiveTime.FromQuorum(answer, clock, clock.GetTimestamp(), isLocal: false);
 
         Assert.Equal((TimeSpan.FromMilliseconds(6400), TimeSpan.FromMilliseconds(960)), (time.Left, time.BeginsIn));
         clock.Now += TimeSpan.FromMilliseconds(959);

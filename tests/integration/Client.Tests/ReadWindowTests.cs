@@ -13,7 +13,7 @@ public sealed class ReadWindowTests
 
         Assert.False(window.OnRead(50, window.Connection));
         Assert.Equal(0u, window.TakeCredit());
-        window.Settle();
+        window.RequestCreditFlush();
         Assert.Equal(50u, window.TakeCredit());
 
         Assert.False(window.OnRead(50, window.Connection));
@@ -32,7 +32,7 @@ public sealed class ReadWindowTests
 
         Assert.Equal(800u, window.Open());
         Assert.False(window.OnRead(800, earlier));
-        window.Settle();
+        window.RequestCreditFlush();
         Assert.Equal(0u, window.TakeCredit());
     }
 }

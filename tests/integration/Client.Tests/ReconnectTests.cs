@@ -16,7 +16,7 @@ public sealed class ReconnectTests
     [Fact]
     public void Pauses_double_up_to_the_longest_and_vary_by_at_most_a_half()
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
 
         var pauses = Enumerable.Range(0, 7).Select(_ => reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value.TotalMilliseconds).ToList();
 
@@ -30,7 +30,7 @@ public sealed class ReconnectTests
     {
         static List<TimeSpan?> Run()
         {
-            var reconnect = new Reconnect(Options, new Random(7));
+            var reconnect = new ReconnectPolicy(Options, new Random(7));
             return [.. Enumerable.Range(0, 5).Select(_ => reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable))];
         }
 
@@ -40,7 +40,7 @@ public sealed class ReconnectTests
     [Fact]
     public void Success_starts_the_pauses_and_the_patience_anew()
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
         for (int second = 0; second < 5; second++) reconnect.OnFailed(TimeSpan.FromSeconds(second), MembershipReason.Unavailable);
 
         reconnect.OnConnected();
@@ -53,7 +53,7 @@ public sealed class ReconnectTests
     [Fact]
     public void First_connection_has_its_own_patience()
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
 
         Assert.NotNull(reconnect.OnFailed(TimeSpan.FromSeconds(1), MembershipReason.Unavailable));
         Assert.NotNull(reconnect.OnFailed(TimeSpan.FromSeconds(5), MembershipReason.Unavailable));
@@ -67,7 +67,7 @@ public sealed class ReconnectTests
     [InlineData(MembershipReason.NotFound)]
     public void What_only_a_person_can_change_is_not_tried_again(MembershipReason reason)
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
         reconnect.OnConnected();
 
         Assert.Null(reconnect.OnFailed(TimeSpan.Zero, reason));
@@ -76,7 +76,7 @@ public sealed class ReconnectTests
     [Fact]
     public void Internal_errors_end_the_retries_although_each_connection_succeeds()
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
 
         var pauses = Enumerable.Range(0, InternalErrorSeries.AttemptsMax)
             .Select(attempt => FailInternally(reconnect, TimeSpan.FromSeconds(3 * attempt)));
@@ -87,7 +87,7 @@ public sealed class ReconnectTests
     [Fact]
     public void Rare_internal_errors_are_retried_without_end()
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
 
         Assert.All(Enumerable.Range(0, 20), day => Assert.NotNull(FailInternally(reconnect, TimeSpan.FromDays(day))));
     }
@@ -99,7 +99,7 @@ public sealed class ReconnectTests
     [InlineData(int.MaxValue)]
     public void The_pause_stays_at_its_longest_up_to_the_largest_count(int failures)
     {
-        var reconnect = new Reconnect(Options, new Random(7));
+        var reconnect = new ReconnectPolicy(Options, new Random(7));
         Failures(reconnect) = failures;
 
         for (var further = 0; further < 3; further++)
@@ -109,7 +109,7 @@ public sealed class ReconnectTests
     [Fact]
     public void The_largest_configured_pause_is_one_that_a_timer_accepts()
     {
-        var reconnect = new Reconnect(Options with { ReconnectDelayMax = TimeSpan.MaxValue }, new Random(7));
+        var reconnect = new ReconnectPolicy(Options with { ReconnectDelayMax = TimeSpan.MaxValue }, new Random(7));
         Failures(reconnect) = int.MaxValue;
 
         var pause = reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value;
@@ -118,12 +118,12 @@ public sealed class ReconnectTests
         Assert.InRange(pause, Delays.Longest / 2, Delays.Longest);
     }
 
-    private static TimeSpan? FailInternally(Reconnect reconnect, TimeSpan now)
+    private static TimeSpan? FailInternally(ReconnectPolicy reconnect, TimeSpan now)
     {
         reconnect.OnConnected();
         return reconnect.OnFailed(now, MembershipReason.Internal);
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_failures")]
-    private static extern ref int Failures(Reconnect reconnect);
+    private static extern ref int Failures(ReconnectPolicy reconnect);
 }

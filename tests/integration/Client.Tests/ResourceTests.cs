@@ -124,8 +124,8 @@ public sealed class ResourceTests
     {
         var resource = new ResourceStatus { State = state, Owner = owner, Wanted = wanted };
 
-        Assert.Equal(settled, Settling.IsSettled(resource));
-        Assert.True(Settling.IsSettled(new ResourceStatus(resource) { Held = true }));
+        Assert.Equal(settled, ResourceProgress.IsSettled(resource));
+        Assert.True(ResourceProgress.IsSettled(new ResourceStatus(resource) { Held = true }));
     }
 
     [Theory]
@@ -134,7 +134,7 @@ public sealed class ResourceTests
     [InlineData(4, 1, true)]
     [InlineData(2, 9, false)]
     public void A_higher_era_is_later_whatever_the_place(ulong era, ulong place, bool since) =>
-        Assert.Equal(since, Settling.IsSince(new ResourceTable { Era = era, Place = place }, 3, 7));
+        Assert.Equal(since, ResourceProgress.IncludesChange(new ResourceTable { Era = era, Place = place }, 3, 7));
 
     private static async Task<ResourceTable> NextAsync(IAsyncEnumerator<ResourceTable> tables)
     {

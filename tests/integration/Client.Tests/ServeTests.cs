@@ -103,12 +103,12 @@ public sealed class ServeTests
         var begins = new TaskCompletionSource();
         using var run = new ConsumerRun(new FailoverHold("report", 7), (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask, static () => { }, TimeProvider.System);
 
-        run.Extend(minute);
+        run.RenewLease(minute);
         await begins.Task.WaitAsync(Patience);
         run.Stop();
-        run.Extend(minute);
+        run.RenewLease(minute);
 
-        await run.Life.WaitAsync(Patience);
+        await run.Completion.WaitAsync(Patience);
     }
 
     [Fact]
@@ -117,14 +117,14 @@ public sealed class ServeTests
         var earlier = new TaskCompletionSource();
         var free = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var run = new ConsumerRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, earlier.Task, () => free.TrySetResult(), TimeProvider.System);
-        Assert.False(run.IsNext);
+        Assert.False(run.IsReadyToStart);
 
         earlier.SetResult();
         await free.Task.WaitAsync(Patience);
 
-        Assert.True(run.IsNext);
+        Assert.True(run.IsReadyToStart);
         run.Stop();
-        await run.Life.WaitAsync(Patience);
+        await run.Completion.WaitAsync(Patience);
     }
 
     [Fact]

@@ -190,7 +190,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
 
         var locks = (await leader.Locks.ListAsync()).Locks;
         Assert.True(locks.Single(status => status.Name == election).Waiting[0].Election);
-        Assert.Empty(LockWaits.Circles(locks));
+        Assert.Empty(WaitForGraph.FindCycles(locks));
         Assert.EndsWith("waits for no lock of this program.", await leader.Locks.WhyAsync(order), StringComparison.Ordinal);
 
         await request.DisposeAsync();

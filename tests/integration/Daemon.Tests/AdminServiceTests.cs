@@ -104,11 +104,11 @@ public sealed class AdminServiceTests
         await File.AppendAllTextAsync(daemons[0].File, "timming: fast\n");
         await TestDaemon.WriteKeysAsync(KeyFileOf(daemons[0]), $"1 accepted {TestDaemon.Secret("k")}", $"2 active {TestDaemon.Secret("other")}");
         using var ends = new CancellationTokenSource();
-        var feed = new ConfigurationFeed();
+        var feed = new ConfigurationSignals();
 
         await File.WriteAllTextAsync(daemons[0].Socket + "x", "");
         var running = new ReloadLoop(feed, daemons[0].Reload, daemons[0].Log).RunAsync(ends.Token);
-        feed.AskToRead();
+        feed.RequestReload();
         await daemons[0].Log.FirstOf(6065).WaitAsync(TestDaemons.Limit);
         var known = await daemons[0].Host.QueryAsync(ring => ring.Node.Configuration, ends.Token);
         await ends.CancelAsync();

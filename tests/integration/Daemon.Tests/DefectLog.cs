@@ -13,7 +13,7 @@ internal sealed class DefectLog(UnexpectedErrors errors) : ILoggerProvider, ILog
     /// <summary>Loggers with the filters of a real daemon.</summary>
     public static ILoggerFactory Create(UnexpectedErrors errors) => LoggerFactory.Create(logging =>
     {
-        LogSetup.Filter(logging, LogLevel.Warning);
+        LogSetup.AddFilters(logging, LogLevel.Warning);
         logging.AddProvider(new DefectLog(errors));
     });
 

@@ -63,7 +63,7 @@ internal sealed class TestDaemons : IAsyncDisposable
             await File.WriteAllTextAsync(file, text.ToString());
             await TestDaemon.WriteKeysAsync(Path.Combine(daemons._directory.FullName, "k"), $"1 active {TestDaemon.Secret("k")}");
             var result = ConfigurationReader.ReadFile(file, $"n{id}");
-            var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
+            var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
             list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1],
                 Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, memberships));
         }
@@ -97,7 +97,7 @@ internal sealed class TestDaemon : IAsyncDisposable
     private TestDaemon(UnexpectedErrors errors) => (_errors, Verdicts) = (errors, new QuorumHistory(_views));
     private readonly GroupLog _log = new();
     private StateDirectory _state = null!;   // these are set by StartAsync
-    private LaneDoor _lanes = null!;
+    private FastPathListener _lanes = null!;
     private GrpcServer _server = null!;
     private Task _stalls = Task.CompletedTask;
 
@@ -136,30 +136,30 @@ internal sealed class TestDaemon : IAsyncDisposable
         Directory.CreateDirectory(directory);
         var daemon = new TestDaemon(errors) { Id = self.Id.Value, File = configuration.File, Socket = Path.Combine(directory, "api.sock") };
         daemon._state = StateDirectory.Open(Path.Combine(directory, "state"), acceptNewIdentity: false);
-        var boot = new BootId(self.Id.Value, (ulong)Random.Shared.NextInt64());
-        var states = new NodeStates(self.Id);
+        var boot = new IncarnationId(self.Id.Value, (ulong)Random.Shared.NextInt64());
+        var states = new NodeStateTracker(self.Id);
         var receipts = new ReceiptTable(configuration.Ring.MessageBytesMax);
-        var hub = new GroupHub(self.Id, daemon._log);
+        var hub = new GroupEventRouter(self.Id, daemon._log);
         var kept = new RingRecords(new DeliveryLog(), daemon._views, daemon.Verdicts, daemon.Changes, hub, receipts, states);
-        var locks = new LockFeed();
+        var locks = new LockEventRouter();
         var observer = new RingObserver(self.Id, boot.Short, kept, _ => { }, locks: locks);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
         var groups = ClusterConfiguration.GroupOptions(self.Id);
         if (memberships is { } max) groups = groups with { LocalMembershipsMax = max };
-        var start = new NodeStart(
+        var start = new NodeStartOptions(
             configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, groups, boot,
             daemon._state.RingSequence, daemon._state.RingSequence, self.Id.Value);
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id };
         daemon.Host = RingHost.Start(options, start, new AesGcmSuite(), observer, daemon._state);
 
-        daemon._lanes = new LaneDoor(daemon.Socket + LaneDoor.Suffix, ApiSocket.Mode(admitsOthers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // it has sockets
-        daemon.Groups = new GroupApi(new GroupServices(self.Id, boot.Short, daemon.Host, hub, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new ClientCuts(daemon.Log, time)) { Lanes = daemon._lanes }, daemon._leaving.Token);
+        daemon._lanes = new FastPathListener(daemon.Socket + FastPathListener.Suffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // it has sockets
+        daemon.Groups = new GroupApi(new GroupServices(self.Id, boot.Short, daemon.Host, hub, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new SlowClientLog(daemon.Log, time)) { FastPath = daemon._lanes }, daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new ProtoQuorum(current, new ProtoViews(current));
         daemon.Reload = new ConfigurationReload(daemon.Host, configuration, self.Name, keys, current);
         var admin = new AdminApi(
             daemon.Host, current, kept, protoQuorum, daemon.Reload, () => daemon.AskedToLeave.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
-        daemon._stalls = daemon.Groups.WatchStallsAsync(daemon._ends.Token);
+        daemon._stalls = daemon.Groups.MonitorClientsAsync(daemon._ends.Token);
         daemon._server = await GrpcServer.StartAsync(
             new GrpcServerSettings { SocketPath = daemon.Socket, LoggerFactory = DefectLog.Create(errors), Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
             map =>

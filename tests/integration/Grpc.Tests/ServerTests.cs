@@ -228,12 +228,12 @@ public sealed class ServerTests
     {
         uint stranger = UnixPeer.OwnUserId + 4711;
 
-        UnixChannel.CheckServer("/s", new UnixPeer(1, 0, 0), []);
-        UnixChannel.CheckServer("/s", new UnixPeer(1, UnixPeer.OwnUserId, 0), []);
-        UnixChannel.CheckServer("/s", new UnixPeer(1, stranger, 0), [stranger]);
+        UnixChannel.VerifyServerUser("/s", new UnixPeer(1, 0, 0), []);
+        UnixChannel.VerifyServerUser("/s", new UnixPeer(1, UnixPeer.OwnUserId, 0), []);
+        UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [stranger]);
 
-        Assert.Contains($"User {stranger}", Assert.Throws<SecurityException>(() => UnixChannel.CheckServer("/s", new UnixPeer(1, stranger, 0), [])).Message, StringComparison.Ordinal);
-        Assert.Throws<SecurityException>(() => UnixChannel.CheckServer("/s", null, []));
+        Assert.Contains($"User {stranger}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [])).Message, StringComparison.Ordinal);
+        Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", null, []));
     }
 
     [Fact]
@@ -264,7 +264,7 @@ public sealed class ServerTests
     [Fact]
     public void A_socket_that_is_closed_to_this_user_is_a_refusal_and_no_failure_that_passes()
     {
-        var status = UnixChannel.WhyNot(new SocketException((int)SocketError.AccessDenied), "/run/membership/api.sock");
+        var status = UnixChannel.DescribeConnectFailure(new SocketException((int)SocketError.AccessDenied), "/run/membership/api.sock");
 
         Assert.Equal(StatusCode.PermissionDenied, status.StatusCode);
         Assert.Contains("api.roles", status.Detail, StringComparison.Ordinal);

@@ -213,13 +213,13 @@ public class AddressTests
         await daemon.StartAddressAsync(1, Address, "l0.5");
         Assert.Contains("there is no interface l0.5", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
         MakeCard();
-        await daemon.SeeAsync<KeeperEvent.Possible>(static told => told.Hold == 1);
+        await daemon.SeeAsync<KeeperEvent.PrerequisitesRestored>(static told => told.Hold == 1);
         await daemon.StartAddressAsync(2, Address, "l0.5");
         await daemon.RunsAsync(2);
         network.Ip(1, "link", "delete", "l0.5");
         Assert.True((await daemon.StoppedAsync(2)).Failed);
         MakeCard();
-        await daemon.SeeAsync<KeeperEvent.Possible>(static told => told.Hold == 2);
+        await daemon.SeeAsync<KeeperEvent.PrerequisitesRestored>(static told => told.Hold == 2);
         await daemon.StartAddressAsync(3, Address, "l0.5");
         await daemon.RunsAsync(3);
 
@@ -242,7 +242,7 @@ public class AddressTests
         await keeper.StartKeeperAsync();
         await using var later = await keeper.GreetAsync();
 
-        Assert.Equal(HeldState.Running, Assert.Single((await later.SeeAsync<KeeperEvent.Holding>()).Resources).State);
+        Assert.Equal(HeldState.Running, Assert.Single((await later.SeeAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.True(network.Answers(address));
         await later.StopAsync("web-ip", 1);
         await later.StoppedAsync(1);

@@ -13,18 +13,18 @@ public sealed class CommandTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    private readonly ControlGroup? _group = ControlGroup.TryMake("membership-test-");
-    private readonly CommandTime _time = CommandTime.Create();
+    private readonly ControlGroup? _group = ControlGroup.TryCreate("membership-test-");
+    private readonly CommandDeadline _time = CommandDeadline.Create();
 
     [GroupFact]
     public async Task A_command_is_killed_with_all_it_has_started_when_its_time_is_over_and_not_before()
     {
         await using var keeper = await KeeperRun.StartAsync();
         await RunAsync();
-        _time.Write(CommandTime.After(TimeSpan.FromMilliseconds(200)));
+        _time.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMilliseconds(200)));
         using var socket = HandOver(keeper, _group!.KillFile);
 
-        _time.Write(CommandTime.After(Deadline));
+        _time.Write(CommandDeadline.TimestampAfter(Deadline));
         await Task.Delay(300);
         Assert.True(_group.IsPopulated);
 
@@ -38,7 +38,7 @@ public sealed class CommandTests : IDisposable
     {
         await using var keeper = await KeeperRun.StartAsync();
         await RunAsync();
-        _time.Write(CommandTime.After(TimeSpan.FromMilliseconds(100)));
+        _time.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMilliseconds(100)));
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(Path.Combine(keeper.Directory, "daemon.sock")));
         listener.Listen();
@@ -71,8 +71,8 @@ public sealed class CommandTests : IDisposable
     public void Dispose()
     {
         if (_group is null) return;
-        ProcessFamily.Signal(_group.Keys(), Posix.SignalKill);
-        Assert.True(SpinWait.SpinUntil(() => _group.Processes().Count == 0, Deadline));
+        ProcessFamily.Signal(_group.ListProcessKeys(), Posix.SignalKill);
+        Assert.True(SpinWait.SpinUntil(() => _group.ListProcessIds().Count == 0, Deadline));
         _group.Remove();
         _time.Dispose();
     }
@@ -81,7 +81,7 @@ public sealed class CommandTests : IDisposable
     private async Task RunAsync()
     {
         using var process = Process.Start("/bin/sh", ["-c", $"echo $$ > {_group!.Path}/cgroup.procs; setsid -f sleep 300; exec sleep 300"]);
-        await Eventually.HoldsAsync("two processes", Deadline, () => _group.Processes().Count == 2);
+        await Eventually.HoldsAsync("two processes", Deadline, () => _group.ListProcessIds().Count == 2);
     }
 
     private Task EndsAsync() => Eventually.HoldsAsync("the group end", Deadline, () => !Directory.Exists(_group!.Path));
@@ -89,7 +89,7 @@ public sealed class CommandTests : IDisposable
     private Socket HandOver(KeeperRun keeper, string killFile, params int[] connections)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.Commands(keeper.Directory)));
+        socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.GetCommandSocketPath(keeper.Directory)));
         using var kill = File.OpenHandle(killFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
         PassedDescriptors.Send((int)socket.Handle, Encoding.UTF8.GetBytes(_group!.Name), [(int)kill.DangerousGetHandle(), _time.Descriptor, .. connections]);
         return socket;

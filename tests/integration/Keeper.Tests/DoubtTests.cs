@@ -27,13 +27,13 @@ public class DoubtTests
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
         var trouble = await daemon.SeeAsync<KeeperEvent.Troubled>();
-        Assert.Equal((HeldTrouble.Unknown, $"script {script} did not say within 1000 ms how it is"), (trouble.Trouble, trouble.Reason));
+        Assert.Equal((HeldResourceProblem.Unknown, $"script {script} did not say within 1000 ms how it is"), (trouble.Trouble, trouble.Reason));
         File.Delete($"{script}.hangs");
         await Eventually.HoldsAsync("it run again", Deadline, () => daemon.Told.OfType<KeeperEvent.Running>().Count() == 2);
 
         // Stopped it cannot be either, as long as nobody knows whether something of it is left.
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldTrouble.Stopping);
+        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldResourceProblem.Stopping);
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
         File.Delete($"{script}.hangs");
         Assert.True((await daemon.StoppedAsync(1)).Failed);
@@ -71,7 +71,7 @@ public class DoubtTests
         Assert.Equal(process, systemd.Say("show", "--property=MainPID", Unit).Output);
 
         Assert.Equal(0, systemd.Say("restart", Unit).Code);
-        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldTrouble.Starting);
+        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldResourceProblem.Starting);
         await Eventually.HoldsAsync("it run again", Deadline, () => daemon.Told[^1] is KeeperEvent.Running);
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
     }
@@ -103,7 +103,7 @@ public class DoubtTests
         await daemon.StartAsync("old", 1, """{"script":"old"}""", type: "script");
 
         Assert.Contains("its unit old.service is masked on this machine, and scripts of init.d do nothing then. Type: systemctl unmask old.service", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
-        Assert.Empty(await daemon.LookAsync(1, new KeeperCommand.Seek("old", "script", """{"script":"old"}""")));
+        Assert.Empty(await daemon.LookAsync(1, new KeeperCommand.AddScanTarget("old", "script", """{"script":"old"}""")));
     }
 
     [SystemdFact]

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Tests;
 public class DropInTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
-    private static readonly KeeperCommand.Seek Db = new("db", "systemd", """{"unit":"db.service"}""");
+    private static readonly KeeperCommand.AddScanTarget Db = new("db", "systemd", """{"unit":"db.service"}""");
 
     [SystemdFact]
     public async Task Units_of_the_cluster_are_not_restarted_by_systemd_and_who_else_starts_them_is_named()
@@ -26,10 +26,10 @@ public class DropInTests
         Assert.Equal("always", Restarts("other"));
         Assert.Equal(
             [
-                new SeenRemark("db", "starts-by-itself", "unit db.service is started at boot, where only the cluster may start it", "systemctl disable db.service"),
-                new SeenRemark("db", "starts-by-itself", "unit db.service is started by db.timer too, where only the cluster may start it", "systemctl disable --now db.timer"),
+                new ScanWarning("db", "starts-by-itself", "unit db.service is started at boot, where only the cluster may start it", "systemctl disable db.service"),
+                new ScanWarning("db", "starts-by-itself", "unit db.service is started by db.timer too, where only the cluster may start it", "systemctl disable --now db.timer"),
             ],
-            daemon.Told.OfType<KeeperEvent.Seen>().Single().Remarks!);
+            daemon.Told.OfType<KeeperEvent.ScanResult>().Single().Remarks!);
 
         // It is the machine's own again when it is missing in two looks.
         var number = 1UL;
@@ -57,7 +57,7 @@ public class DropInTests
         await using var daemon = await keeper.GreetAsync();
         string Show(string unit, string property) => systemd.Say("show", $"--property={property}", "--value", unit).Output.Trim();
 
-        await daemon.LookAsync(1, Db, new KeeperCommand.Seek("web", "systemd", """{"unit":"web.service"}"""));
+        await daemon.LookAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
 
         await Eventually.HoldsAsync("a warning", Deadline,
             () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);

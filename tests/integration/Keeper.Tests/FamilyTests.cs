@@ -21,7 +21,7 @@ public class FamilyTests
         {
             var family = new ProcessFamily(mark, leader: null, group: null);
 
-            Assert.All(Enumerable.Range(0, Looks), _ => Assert.Equal([process.Id], family.Living().Select(static key => key.Id)));
+            Assert.All(Enumerable.Range(0, Looks), _ => Assert.Equal([process.Id], family.ListRunning().Select(static key => key.Id)));
         }
         finally
         {

@@ -103,14 +103,14 @@ public class FenceAgentTests
     private static Task<string> AgentAsync(KeeperRun keeper, string script, string name = "agent") =>
         keeper.WriteAsync(name, $"#!/bin/sh\n{script}\n");
 
-    private static PowerDevice Device(string agent, params (string Name, string Value)[] parameters) =>
+    private static FenceDeviceSpec Device(string agent, params (string Name, string Value)[] parameters) =>
         new(agent, parameters.ToDictionary(static each => each.Name, static each => each.Value), null, 20_000);
 
-    private static async Task<KeeperEvent.Powered> RunAsync(KeeperRun keeper, PowerAction action, PowerDevice device)
+    private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperRun keeper, PowerAction action, FenceDeviceSpec device)
     {
         await using var daemon = await keeper.GreetAsync();
-        var command = new KeeperCommand.Power(1, "n2", action, [[device]], LeasePage.Now + 60_000_000_000);
+        var command = new KeeperCommand.Fence(1, "n2", action, [[device]], LeasePage.Now + 60_000_000_000);
         Assert.True(await daemon.Link.SendAsync(command, CancellationToken.None));
-        return await daemon.SeeAsync<KeeperEvent.Powered>();
+        return await daemon.SeeAsync<KeeperEvent.FenceResult>();
     }
 }

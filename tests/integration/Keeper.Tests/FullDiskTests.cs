@@ -31,7 +31,7 @@ public class FullDiskTests
         }
 
         await using var later = await keeper.GreetAsync();
-        var held = (await later.SeeAsync<KeeperEvent.Holding>()).Resources;
+        var held = (await later.SeeAsync<KeeperEvent.Inventory>()).Resources;
         File.Delete(Filler(keeper));
         await later.StartScriptAsync("other", 3, PrintsOn);
         await later.RunsAsync(3);

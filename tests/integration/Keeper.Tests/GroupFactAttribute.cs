@@ -8,7 +8,7 @@ internal sealed class GroupFactAttribute : FactAttribute
 {
     public GroupFactAttribute()
     {
-        var group = ControlGroup.TryMake("membership-look-");
+        var group = ControlGroup.TryCreate("membership-look-");
         if (group is null) Skip = "this user can make no group of cgroup v2 here";
         else if (!File.Exists(group.KillFile)) Skip = "groups are killed at one blow from Linux 5.14 on";
         group?.Remove();

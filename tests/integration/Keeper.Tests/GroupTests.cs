@@ -27,7 +27,7 @@ public class GroupTests
     public async Task What_a_killed_keeper_left_empty_is_removed_by_the_next_one()
     {
         await using var keeper = await KeeperRun.StartAsync();
-        var group = ControlGroup.TryMake("membership-", 1)!;   // there are groups here
+        var group = ControlGroup.TryCreate("membership-", 1)!;   // there are groups here
         var abandoned = Path.Combine(Path.GetDirectoryName(group.Path)!, $"membership-{int.MaxValue}-1");
         Directory.CreateDirectory(abandoned);
 
@@ -41,7 +41,7 @@ public class GroupTests
 
     private static string[] Left(string name)
     {
-        var group = ControlGroup.TryMake("membership-look-", 1)!;   // there are groups here
+        var group = ControlGroup.TryCreate("membership-look-", 1)!;   // there are groups here
         group.Remove();
         return Directory.GetDirectories(Path.GetDirectoryName(group.Path)!, $"{name}*");
     }

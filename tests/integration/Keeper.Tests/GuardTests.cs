@@ -99,7 +99,7 @@ public class GuardTests
         using var network = new TwoHosts();
         await using var keeper = await KeeperRun.StartAsync(network.Keeper);
         await using var daemon = await keeper.GreetAsync();
-        using var owner = network.OwnTable(new GuardNames(Posix.Identity(keeper.Directory)).Of(keeper.Lease.Breaks));
+        using var owner = network.OwnTable(new GuardNames(Posix.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
 
         await daemon.StartAddressAsync(1, Old);
 

@@ -27,7 +27,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         (_through, _isSmall, _program) = (through, size is not null, isWatched ? WatchedProgram : Program);
         Directory = System.IO.Directory.CreateTempSubdirectory("keeper").FullName;
         if (_isSmall) Command.Run("mount", "-t", "tmpfs", "-o", $"size={size},mode=0700", "tmpfs", Directory);
-        Lease = LeasePage.Create(KeeperDirectory.Lease(Directory));
+        Lease = LeasePage.Create(KeeperDirectory.GetLeasePath(Directory));
     }
 
     public string Directory { get; }
@@ -102,7 +102,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         {
             try
             {
-                await using var link = await KeeperLink.ConnectAsync(Directory, CancellationToken.None);
+                await using var link = await KeeperConnection.ConnectAsync(Directory, CancellationToken.None);
                 return true;
             }
             catch (System.Net.Sockets.SocketException)
@@ -146,9 +146,9 @@ internal sealed class KeeperRun : IAsyncDisposable
     /// <param name="version">Null: as the first release does.</param>
     public async Task<TestDaemon> GreetAsync(string? version = "0.1.0")
     {
-        var daemon = new TestDaemon(await KeeperLink.ConnectAsync(Directory, CancellationToken.None));
+        var daemon = new TestDaemon(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
         await daemon.Link.SendAsync(new KeeperCommand.Hello("n1", "test", version), CancellationToken.None);
-        await daemon.SeeAsync<KeeperEvent.Holding>();
+        await daemon.SeeAsync<KeeperEvent.Inventory>();
         return daemon;
     }
 
@@ -178,7 +178,7 @@ internal sealed class KeeperRun : IAsyncDisposable
     public IReadOnlyList<int> Marked()
     {
         var mark = Encoding.UTF8.GetBytes($"@{Directory}\0");
-        return [.. ProcessEntry.All().Where(entry => !entry.IsGone && ProcessMark.IsOn(entry, mark)).Select(static entry => entry.Key.Id)];
+        return [.. ProcessEntry.All().Where(entry => !entry.IsZombie && ProcessMark.HasMarker(entry, mark)).Select(static entry => entry.Key.Id)];
     }
 
     /// <summary>Ends the lease, and with it all that was started; then the keeper.</summary>
@@ -195,7 +195,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         }
 
         Lease.Dispose();
-        File.Delete(KeeperDirectory.Commands(Directory));
+        File.Delete(KeeperDirectory.GetCommandSocketPath(Directory));
         if (_isSmall) Command.Run("umount", Directory);
         System.IO.Directory.Delete(Directory, recursive: true);
         Errors.ThrowIfAny();

@@ -22,7 +22,7 @@ public class KeptWatchdogTests
         await Eventually.HoldsAsync("the keeper be dead", Deadline, async () => !await IsThereAsync(keeper));
         await using var next = await keeper.ReachAsync();
 
-        Assert.Equal(10_000, (await next.SeeAsync<KeeperEvent.Holding>()).WatchdogMs);
+        Assert.Equal(10_000, (await next.SeeAsync<KeeperEvent.Inventory>()).WatchdogMs);
         Assert.Equal(10_000, (await next.GuardAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
         await watchdog.IsFedAsync();
 
@@ -64,7 +64,7 @@ public class KeptWatchdogTests
 
         Assert.Equal(0, unanswered.WatchdogMs);
         Assert.Contains("is asked again", unanswered.Reason, StringComparison.Ordinal);
-        await daemon.SeeAsync<KeeperEvent.Guarded>(static told => told.WatchdogMs == 10_000);
+        await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.WatchdogMs == 10_000);
         Assert.Equal(0, systemd.Say("stop", Unit).Code);
     }
 
@@ -81,7 +81,7 @@ public class KeptWatchdogTests
     {
         try
         {
-            await using var link = await KeeperLink.ConnectAsync(keeper.Directory, CancellationToken.None);
+            await using var link = await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None);
             return true;
         }
         catch (System.Net.Sockets.SocketException)

@@ -59,7 +59,7 @@ public class LeaseTests
         keeper.Grant(TimeSpan.FromMinutes(1));
         await using var later = await keeper.GreetAsync();
 
-        Assert.Equal(HeldState.Running, Assert.Single((await later.SeeAsync<KeeperEvent.Holding>()).Resources).State);
+        Assert.Equal(HeldState.Running, Assert.Single((await later.SeeAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.InRange(processes, 1, 5);
     }
 
@@ -82,7 +82,7 @@ public class LeaseTests
         await using var keeper = await KeeperRun.StartAsync();
         await using var daemon = await keeper.GreetAsync();
 
-        await daemon.Link.SendAsync(new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.Breaks - 1), CancellationToken.None);
+        await daemon.Link.SendAsync(new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.ExpiryCount - 1), CancellationToken.None);
 
         Assert.True(await daemon.StoppedAsync(1) is { Failed: true, LeaseEnded: true });
         Assert.Empty(keeper.Marked());
@@ -122,9 +122,9 @@ public class LeaseTests
     {
         static (HoldRecord, long) Held(HeldState state, long breaks) => (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), breaks);
 
-        Assert.Equal(1, HoldFile.Of([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], answered: 2).Breaks);
-        Assert.Equal(2, HoldFile.Of([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], answered: 2).Breaks);   // it ends in any case
-        Assert.Equal(2, HoldFile.Of([], answered: 2).Breaks);
+        Assert.Equal(1, HoldFile.Create([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], handledExpiries: 2).Breaks);
+        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);   // it ends in any case
+        Assert.Equal(2, HoldFile.Create([], handledExpiries: 2).Breaks);
     }
 
     [Fact]
@@ -135,12 +135,12 @@ public class LeaseTests
         using var read = LeasePage.Open(path);
 
         written.Write(LeasePage.Now + 60_000_000_000);
-        var first = read.Breaks;
+        var first = read.ExpiryCount;
         written.Write(LeasePage.Now + 70_000_000_000);
         using var again = LeasePage.Create(path);
 
         Assert.Equal(1, first);
-        Assert.Equal(1, read.Breaks);
+        Assert.Equal(1, read.ExpiryCount);
         Assert.Equal(written.Read(), read.Read());
         Assert.Equal(written.Read(), again.Read());
         File.Delete(path);
@@ -163,9 +163,9 @@ public class LeaseTests
         }
 
         Assert.Equal(earlier, page.Read());
-        var breaks = page.Breaks;
+        var breaks = page.ExpiryCount;
         page.Write(LeasePage.Now + 60_000_000_000);
-        Assert.Equal(breaks + 1, page.Breaks);
+        Assert.Equal(breaks + 1, page.ExpiryCount);
         Assert.True(page.Read() > LeasePage.Now);
         File.Delete(path);
     }

@@ -14,12 +14,12 @@ public class LookTests
         await using var daemon = await keeper.GreetAsync();
 
         var seen = await daemon.LookAsync(1,
-            new KeeperCommand.Seek("own-ip", "ip", """{"address":"127.0.0.1/8"}"""),
-            new KeeperCommand.Seek("other-ip", "ip", """{"address":"192.0.2.7/24"}"""),
-            new KeeperCommand.Seek("up", "script", """{"script":"/bin/true"}"""),
-            new KeeperCommand.Seek("down", "script", """{"script":"/bin/false"}"""),
-            new KeeperCommand.Seek("none", "script", """{"script":"no-such-script"}"""),
-            new KeeperCommand.Seek("web", "process", """{"command":["/bin/true"]}"""));
+            new KeeperCommand.AddScanTarget("own-ip", "ip", """{"address":"127.0.0.1/8"}"""),
+            new KeeperCommand.AddScanTarget("other-ip", "ip", """{"address":"192.0.2.7/24"}"""),
+            new KeeperCommand.AddScanTarget("up", "script", """{"script":"/bin/true"}"""),
+            new KeeperCommand.AddScanTarget("down", "script", """{"script":"/bin/false"}"""),
+            new KeeperCommand.AddScanTarget("none", "script", """{"script":"no-such-script"}"""),
+            new KeeperCommand.AddScanTarget("web", "process", """{"command":["/bin/true"]}"""));
 
         Assert.Equal(["own-ip", "up"], seen.Order());
     }
@@ -32,7 +32,7 @@ public class LookTests
         Assert.Equal(0, systemd.Say("start", "db").Code);
         await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
         await using var daemon = await keeper.GreetAsync();
-        KeeperCommand.Seek[] sought = [.. Units.Select(static unit => new KeeperCommand.Seek(unit, "systemd", $$"""{"unit":"{{unit}}.service"}"""))];
+        KeeperCommand.AddScanTarget[] sought = [.. Units.Select(static unit => new KeeperCommand.AddScanTarget(unit, "systemd", $$"""{"unit":"{{unit}}.service"}"""))];
 
         Assert.Equal(["db"], await daemon.LookAsync(1, sought));
 

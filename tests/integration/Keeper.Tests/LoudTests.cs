@@ -60,7 +60,7 @@ public class LoudTests
             for (var i = 0; i < 100; i++) log.Add(line);
             log.Add("the e"u8);
             log.Add("nd\n"u8);
-            Assert.True(log.IsBehind);
+            Assert.True(log.HasSuppressedOutput);
             Assert.Equal("the end", log.LastLine);
         }
 
@@ -68,7 +68,7 @@ public class LoudTests
         Assert.EndsWith(" first", lines[0], StringComparison.Ordinal);
         Assert.Contains("bytes are left out here", lines[^2], StringComparison.Ordinal);
         Assert.EndsWith(" the end", lines[^1], StringComparison.Ordinal);
-        Assert.InRange(new FileInfo(path).Length, BoundedLog.FloodBytes, BoundedLog.FileBytesMax);
+        Assert.InRange(new FileInfo(path).Length, BoundedLog.RateLimitBytes, BoundedLog.FileBytesMax);
         Directory.Delete(Path.GetDirectoryName(path)!, recursive: true);
     }
 }

@@ -18,8 +18,8 @@ public class NeighbourMessageTests
         {
             var messages = new NeighbourMessages(Hardware, IPAddress.Parse($"2001:db8::{last:x}"));
 
-            Assert.Equal(ushort.MaxValue, Sum(messages.Question().AsSpan(FrameBytes)));
-            Assert.Equal(ushort.MaxValue, Sum(messages.NewAnnouncement(isRouter: false)));
+            Assert.Equal(ushort.MaxValue, Sum(messages.BuildProbe().AsSpan(FrameBytes)));
+            Assert.Equal(ushort.MaxValue, Sum(messages.BuildAdvertisement(isRouter: false)));
         }
     }
 
@@ -27,11 +27,11 @@ public class NeighbourMessageTests
     [InlineData(false, 0x20)]
     [InlineData(true, 0xA0)]
     public void An_announcement_says_whether_the_machine_is_a_router(bool isRouter, byte flags) =>
-        Assert.Equal(flags, new NeighbourMessages(Hardware, IPAddress.Parse("2001:db8::1")).NewAnnouncement(isRouter)[FlagsOffset]);
+        Assert.Equal(flags, new NeighbourMessages(Hardware, IPAddress.Parse("2001:db8::1")).BuildAdvertisement(isRouter)[FlagsOffset]);
 
     [Fact]
     public void A_question_has_a_sender_so_that_only_he_hears_the_answer() =>
-        Assert.Equal(IPAddress.Parse("fe80::11:22ff:fe33:4455"), new IPAddress(new NeighbourMessages(Hardware, IPAddress.Parse("2001:db8::1")).Question().AsSpan(FrameBytes + 8, 16)));
+        Assert.Equal(IPAddress.Parse("fe80::11:22ff:fe33:4455"), new IPAddress(new NeighbourMessages(Hardware, IPAddress.Parse("2001:db8::1")).BuildProbe().AsSpan(FrameBytes + 8, 16)));
 
     /// <summary>What a receiver adds up (RFC 1071): both addresses, length, protocol and message.</summary>
     private static int Sum(ReadOnlySpan<byte> packet)

@@ -37,7 +37,7 @@ public class PowerTests
             echo Status: OFF
             exit 2
             """);
-        PowerDevice Device(string ip, string other) => new(agent, new Dictionary<string, string> { ["ip"] = ip, ["other"] = other }, null, 20_000);
+        FenceDeviceSpec Device(string ip, string other) => new(agent, new Dictionary<string, string> { ["ip"] = ip, ["other"] = other }, null, 20_000);
 
         Assert.Equal(PowerState.Off, (await DoAsync(keeper, PowerAction.Status, [Device("a", "b"), Device("b", "a")])).State);
     }
@@ -105,7 +105,7 @@ public class PowerTests
         using var first = new StandInDevice("1");
         using var second = new StandInDevice("1");
         second.Set("power.1", "off");
-        IReadOnlyList<PowerDevice>[] levels = [[first.Plug("1")], [second.Plug("1")]];
+        IReadOnlyList<FenceDeviceSpec>[] levels = [[first.Plug("1")], [second.Plug("1")]];
 
         Assert.Equal(PowerState.Off, (await DoAsync(PowerAction.Status, levels)).State);
         Assert.Equal(PowerState.On, (await DoAsync(PowerAction.On, levels)).State);
@@ -118,7 +118,7 @@ public class PowerTests
     {
         using var board = new StandInDevice("1");
         using var strip = new StandInDevice("1", "2");
-        IReadOnlyList<PowerDevice>[] levels = [[board.Plug("1")], [strip.Plug("1"), strip.Plug("2")]];
+        IReadOnlyList<FenceDeviceSpec>[] levels = [[board.Plug("1")], [strip.Plug("1"), strip.Plug("2")]];
         board.Set("dead");
         Assert.Equal(PowerState.Unknown, (await DoAsync(PowerAction.On, levels)).State);
 
@@ -170,7 +170,7 @@ public class PowerTests
         var secret = await WriteSecretAsync(keeper, "wrong");
         var broken = await keeper.WriteAsync("broken", "#!/bin/sh\necho the interpreter has not found its file >&2\nexit 2\n");
         var withoutInterpreter = await keeper.WriteAsync("python9", "#!/usr/bin/python9\n");
-        var missing = new PowerDevice("fence_of_nobody", new Dictionary<string, string>(), null, 5000);
+        var missing = new FenceDeviceSpec("fence_of_nobody", new Dictionary<string, string>(), null, 5000);
 
         var answer = await DoAsync(keeper, PowerAction.Off,
             [device.Plug("1", secretFile: secret)], [device.Plug("2", timeoutMs: 500)], [missing], [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
@@ -235,9 +235,9 @@ public class PowerTests
         await using var daemon = await keeper.GreetAsync();
         using var device = new StandInDevice("1");
 
-        var earlier = await DoAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks - 1, [device.Plug("1")]);
+        var earlier = await DoAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.Plug("1")]);
         keeper.Lease.Write(0);
-        var over = await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1")]);
+        var over = await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
 
         Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (earlier.State, earlier.Reason));
         Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (over.State, over.Reason));
@@ -254,9 +254,9 @@ public class PowerTests
         device.Set("hangs", "off");
         device.Set("leaves", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         await BeginsAsync(device, "off 1");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         Assert.True(await daemon.Link.SendAsync(Command(3, PowerAction.Status, null, [device.Plug("1")]) with { Node = "n3" }, CancellationToken.None));
         await AnswerAsync(daemon, 3);   // so the second order has come
         keeper.Lease.Write(0);
@@ -276,13 +276,13 @@ public class PowerTests
         using var device = new StandInDevice("1");
         device.Set("hangs", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         await BeginsAsync(device, "off 1");
         _ = Posix.Kill(keeper.Id, SignalStop);
         keeper.Lease.Write(0);
         keeper.Grant(TimeSpan.FromMinutes(1));
         device.Clear("hangs");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1")]);
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
         _ = Posix.Kill(keeper.Id, SignalContinue);
 
         Assert.Equal(PowerState.Unknown, (await AnswerAsync(daemon, 1)).State);
@@ -297,11 +297,11 @@ public class PowerTests
         using var device = new StandInDevice("1", "2");
         device.Set("hangs.1");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 3000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 3000)]);
         await BeginsAsync(device, "status 1");
         _ = Posix.Kill(keeper.Id, SignalStop);
         await Eventually.HoldsAsync("all threads of the keeper stand still", Deadline, () => Directory.GetDirectories($"/proc/{keeper.Id}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("2", timeoutMs: 1)]);
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("2", timeoutMs: 1)]);
         await keeper.NothingRunsAsync();
         _ = Posix.Kill(keeper.Id, SignalContinue);
 
@@ -317,7 +317,7 @@ public class PowerTests
         using var device = new StandInDevice("1");
         device.Set("hangs");
         device.Set("leaves");
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         await BeginsAsync(device, "status 1");
 
         await keeper.KillKeeperAsync();
@@ -344,7 +344,7 @@ public class PowerTests
         var seen = keeper.Marked().Append(keeper.Id).Select(process => File.ReadAllText($"/proc/{process}/cmdline") + File.ReadAllText($"/proc/{process}/environ")).ToList();
         device.Clear("hangs");
         var off = await DoAsync(daemon, 2, PowerAction.Off, null, [device.Plug("1", secretFile: file)]);
-        var repeated = await DoAsync(daemon, 3, PowerAction.Off, null, [new PowerDevice(repeats, new Dictionary<string, string>(), file, 5000)]);
+        var repeated = await DoAsync(daemon, 3, PowerAction.Off, null, [new FenceDeviceSpec(repeats, new Dictionary<string, string>(), file, 5000)]);
 
         Assert.True(seen.Count > 2);
         Assert.All(seen, text => Assert.DoesNotContain(Secret, text, StringComparison.Ordinal));
@@ -397,7 +397,7 @@ public class PowerTests
         await SendAsync(daemon, 2, PowerAction.On, null, [device.Plug("1")]);
         await AnswerAsync(daemon, 2);
 
-        Assert.Equal([1, 2], daemon.Told.OfType<KeeperEvent.Powered>().Select(static told => told.Number));
+        Assert.Equal([1, 2], daemon.Told.OfType<KeeperEvent.FenceResult>().Select(static told => told.Number));
         Assert.Equal(["status 1", "off 1", "status 1", "status 1", "on 1", "status 1"], device.Calls);
     }
 
@@ -412,7 +412,7 @@ public class PowerTests
         await BeginsAsync(device, "status 1");
         device.Clear("hangs");
 
-        Assert.Equal(PowerState.Off, (await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1")])).State);
+        Assert.Equal(PowerState.Off, (await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")])).State);
         Assert.Contains("gave way", (await AnswerAsync(daemon, 1)).Reason, StringComparison.Ordinal);
     }
 
@@ -420,7 +420,7 @@ public class PowerTests
     public async Task Only_the_daemon_that_said_hello_last_is_obeyed_and_its_shot_goes_on_without_it()
     {
         await using var keeper = await KeeperRun.StartAsync();
-        await using var stranger = new TestDaemon(await KeeperLink.ConnectAsync(keeper.Directory, CancellationToken.None));
+        await using var stranger = new TestDaemon(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
         using var device = new StandInDevice("1", "2");
         device.Set("slow", "1 off");
         await SendAsync(stranger, 1, PowerAction.Off, null, [device.Plug("1")]);
@@ -429,7 +429,7 @@ public class PowerTests
 
         await using (var daemon = await keeper.GreetAsync())
         {
-            await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.Breaks, [device.Plug("1")]);
+            await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
             await BeginsAsync(device, "off 1");
         }
 
@@ -439,31 +439,31 @@ public class PowerTests
     private const int SignalStop = 19;
     private const int SignalContinue = 18;
 
-    private static async Task<KeeperEvent.Powered> DoAsync(PowerAction action, params IReadOnlyList<PowerDevice>[] levels)
+    private static async Task<KeeperEvent.FenceResult> DoAsync(PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var keeper = await KeeperRun.StartAsync();
         return await DoAsync(keeper, action, levels);
     }
 
-    private static async Task<KeeperEvent.Powered> DoAsync(KeeperRun keeper, PowerAction action, params IReadOnlyList<PowerDevice>[] levels)
+    private static async Task<KeeperEvent.FenceResult> DoAsync(KeeperRun keeper, PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var daemon = await keeper.GreetAsync();
-        return await DoAsync(daemon, 1, action, keeper.Lease.Breaks, levels);
+        return await DoAsync(daemon, 1, action, keeper.Lease.ExpiryCount, levels);
     }
 
-    private static async Task<KeeperEvent.Powered> DoAsync(TestDaemon daemon, ulong number, PowerAction action, long? breaks, params IReadOnlyList<PowerDevice>[] levels)
+    private static async Task<KeeperEvent.FenceResult> DoAsync(TestDaemon daemon, ulong number, PowerAction action, long? breaks, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await SendAsync(daemon, number, action, breaks, levels);
         return await AnswerAsync(daemon, number);
     }
 
-    private static async Task SendAsync(TestDaemon daemon, ulong number, PowerAction action, long? breaks, params IReadOnlyList<PowerDevice>[] levels) =>
+    private static async Task SendAsync(TestDaemon daemon, ulong number, PowerAction action, long? breaks, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         Assert.True(await daemon.Link.SendAsync(Command(number, action, breaks, levels), CancellationToken.None));
 
-    private static KeeperCommand.Power Command(ulong number, PowerAction action, long? breaks, params IReadOnlyList<PowerDevice>[] levels) =>
+    private static KeeperCommand.Fence Command(ulong number, PowerAction action, long? breaks, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         new(number, "n2", action, levels, LeasePage.Now + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), breaks);
 
-    private static Task<KeeperEvent.Powered> AnswerAsync(TestDaemon daemon, ulong number) => daemon.SeeAsync<KeeperEvent.Powered>(told => told.Number == number);
+    private static Task<KeeperEvent.FenceResult> AnswerAsync(TestDaemon daemon, ulong number) => daemon.SeeAsync<KeeperEvent.FenceResult>(told => told.Number == number);
 
     private static Task BeginsAsync(StandInDevice device, string call) => Eventually.HoldsAsync($"the agent do {call}", Deadline, () => device.Calls.Contains(call), () => string.Join(", ", device.Calls));
 

@@ -17,7 +17,7 @@ internal sealed class PrivateSystemd : IDisposable
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    private readonly ControlGroup _group = ControlGroup.TryMake("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a group of cgroup v2, and none can be made here");
+    private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a group of cgroup v2, and none can be made here");
     private readonly Process _manager;
 
     private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", Begin, _group.Name]);

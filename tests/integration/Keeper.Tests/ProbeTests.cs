@@ -21,7 +21,7 @@ public class ProbeTests
         await AskAsync(daemon, 5, Seconds, "/usr/bin/test", "-e", keeper.Directory);
 
         Assert.Equal([true, false, false, true], [await HowAsync(daemon, 2), await HowAsync(daemon, 3), await HowAsync(daemon, 4), await HowAsync(daemon, 5)]);
-        Assert.DoesNotContain(daemon.Told.OfType<KeeperEvent.Probed>(), static told => told.Number == 1);
+        Assert.DoesNotContain(daemon.Told.OfType<KeeperEvent.ProbeResult>(), static told => told.Number == 1);
     }
 
     [Fact]
@@ -41,5 +41,5 @@ public class ProbeTests
     private static async Task AskAsync(TestDaemon daemon, ulong number, int timeoutMs, params string[] command) =>
         Assert.True(await daemon.Link.SendAsync(new KeeperCommand.Probe(number, command, timeoutMs), CancellationToken.None));
 
-    private static async Task<bool?> HowAsync(TestDaemon daemon, ulong number) => (await daemon.SeeAsync<KeeperEvent.Probed>(told => told.Number == number)).Succeeded;
+    private static async Task<bool?> HowAsync(TestDaemon daemon, ulong number) => (await daemon.SeeAsync<KeeperEvent.ProbeResult>(told => told.Number == number)).Succeeded;
 }

@@ -76,7 +76,7 @@ public class ProcessTests
         var file = Path.Combine(keeper.Directory, "hidden");
         await daemon.StartScriptAsync("web", 1, $"env -i setsid -f /bin/sh -c 'echo $$ > {file}; exec sleep 1000'; exec sleep 1000");
         await Eventually.HoldsAsync("a hidden process", Deadline, () => File.Exists(file) && File.ReadAllText(file).EndsWith('\n'));
-        var hidden = ProcessEntry.Of(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value;
+        var hidden = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value;
         Assert.Single(keeper.Marked());
 
         await keeper.KillKeeperAsync();
@@ -85,7 +85,7 @@ public class ProcessTests
         await next.StopAsync("web", 1);
         await next.StoppedAsync(1);
 
-        Assert.True(ProcessEntry.Of(hidden.Key.Id) is not { IsGone: false } entry || entry.Key != hidden.Key);
+        Assert.True(ProcessEntry.Read(hidden.Key.Id) is not { IsZombie: false } entry || entry.Key != hidden.Key);
     }
 
     [Fact]
@@ -258,13 +258,13 @@ public class ProcessTests
         }
 
         Assert.True(TimeProvider.System.GetElapsedTime(began) >= TimeSpan.FromMilliseconds(750));   // none, 250 and 500
-        Assert.Empty(daemon.Told.OfType<KeeperEvent.Possible>());
+        Assert.Empty(daemon.Told.OfType<KeeperEvent.PrerequisitesRestored>());
 
         await daemon.StartAsync("web", 5, $$"""{"command":["{{keeper.Directory}}/disk/web"]}""");
         await daemon.StoppedAsync(5);
         Directory.CreateDirectory(Path.Combine(keeper.Directory, "disk"));
         await keeper.WriteAsync("disk/web", "#!/bin/sh\nexec sleep 1000\n");
-        Assert.Equal(5UL, (await daemon.SeeAsync<KeeperEvent.Possible>()).Hold);
+        Assert.Equal(5UL, (await daemon.SeeAsync<KeeperEvent.PrerequisitesRestored>()).Hold);
     }
 
     [Fact]

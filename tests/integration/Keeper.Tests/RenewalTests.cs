@@ -60,31 +60,31 @@ public class RenewalTests
     {
         Assert.True(SpinWait.SpinUntil(() => renewal.TryRenew(static () => 30_000, Minute), Deadline));
 
-        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, 30_000 - RenewalFrames.TicketMilliseconds);
+        Assert.InRange(filter.QueryRemaining(table.BuildLeaseQuery()) ?? 0, 1, 30_000 - RenewalFrames.TicketMilliseconds);
     });
 
     [NetworkFact]
     public void A_renewal_that_is_delayed_after_its_computation_has_no_effect() => WithEachTable(static (filter, table, renewal) =>
     {
         int? ticket = null;
-        Assert.True(SpinWait.SpinUntil(() => (ticket = renewal.TryIssue()) is not null, Deadline));
+        Assert.True(SpinWait.SpinUntil(() => (ticket = renewal.TryIssueTicket()) is not null, Deadline));
         var late = ticket.GetValueOrDefault();
-        Assert.True(SpinWait.SpinUntil(() => filter.Remaining(table.TicketQuestion(late)) is null, Deadline));
-        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssue() is not null, Deadline));   // a later ticket does not help it
+        Assert.True(SpinWait.SpinUntil(() => filter.QueryRemaining(table.BuildTicketQuery(late)) is null, Deadline));
+        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssueTicket() is not null, Deadline));   // a later ticket does not help it
 
-        Assert.False(renewal.TryRedeem(late, RenewalFrames.Timeouts.Count));
+        Assert.False(renewal.TryRedeemTicket(late, RenewalFrames.Timeouts.Count));
 
-        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, Minute);
+        Assert.InRange(filter.QueryRemaining(table.BuildLeaseQuery()) ?? 0, 1, Minute);
     });
 
     [NetworkFact]
     public void A_renewal_does_not_reopen_a_lease_that_is_over() => WithEachTable(static (filter, table, renewal) =>
     {
-        Assert.Equal(0, filter.Commit(GuardTable.Transaction([table.End()])));
+        Assert.Equal(0, filter.Commit(GuardTable.Transaction([table.BuildDeleteLease()])));
 
         Assert.False(renewal.TryRenew(static () => Minute, Minute));
 
-        Assert.Null(filter.Remaining(table.LeaseQuestion()));
+        Assert.Null(filter.QueryRemaining(table.BuildLeaseQuery()));
     });
 
     [NetworkFact]
@@ -93,10 +93,10 @@ public class RenewalTests
         using var socket = new Socket(AddressFamily.Packet, SocketType.Raw, 0);
         socket.Bind(new LinkEndPoint(protocol: 0, GuardTable.Loopback));
 
-        socket.Send(RenewalFrames.Frame(table.EtherType, ticket: 1, RenewalFrames.Issue));
-        socket.Send(RenewalFrames.Frame(table.EtherType, ticket: 1, RenewalFrames.Timeouts.Count));
+        socket.Send(RenewalFrames.BuildFrame(table.EtherType, ticket: 1, RenewalFrames.IssueTicketStep));
+        socket.Send(RenewalFrames.BuildFrame(table.EtherType, ticket: 1, RenewalFrames.Timeouts.Count));
 
-        Assert.InRange(filter.Remaining(table.LeaseQuestion()) ?? 0, 1, Minute);
+        Assert.InRange(filter.QueryRemaining(table.BuildLeaseQuery()) ?? 0, 1, Minute);
     });
 
     private static uint Generation(TwoHosts network)
@@ -105,7 +105,7 @@ public class RenewalTests
         network.OnKeeper(() =>
         {
             using var kernel = new Netlink(Netlink.Netfilter);
-            Assert.Equal(0, kernel.Exchange((_, answer) => generation = GuardTable.ReadChanges(answer), GuardTable.ChangesQuestion()));
+            Assert.Equal(0, kernel.Exchange((_, answer) => generation = GuardTable.ReadGeneration(answer), GuardTable.BuildGenerationQuery()));
         });
         return generation;
     }
@@ -118,9 +118,9 @@ public class RenewalTests
         {
             using var filter = new PacketFilter();
             foreach (var table in new[] { IPAddress.Any, IPAddress.IPv6Any }
-                .SelectMany(static any => GuardTable.For(any.AddressFamily, "test")))
+                .SelectMany(static any => GuardTable.ForFamily(any.AddressFamily, "test")))
             {
-                Assert.Equal(0, filter.Commit(GuardTable.Transaction([.. table.Creation(), table.Begin(Minute)])));
+                Assert.Equal(0, filter.Commit(GuardTable.Transaction([.. table.BuildCreate(), table.BuildAddLease(Minute)])));
                 using var renewal = PacketRenewal.Install(filter, table);
                 test(filter, table, renewal);
             }

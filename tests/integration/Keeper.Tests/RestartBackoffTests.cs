@@ -13,9 +13,9 @@ public sealed class RestartBackoffTests
 
         for (var failure = 0; failure < 100_000; failure++)
         {
-            backoff.Failed("app");
-            pauses.Add(backoff.PauseBefore("app").TotalMilliseconds);
-            _time.Now += backoff.PauseBefore("app");
+            backoff.RecordFailure("app");
+            pauses.Add(backoff.GetDelay("app").TotalMilliseconds);
+            _time.Now += backoff.GetDelay("app");
         }
 
         Assert.Equal([0, 250, 500, 1000, 2000], pauses.Take(5));
@@ -26,14 +26,14 @@ public sealed class RestartBackoffTests
     public void Failures_ten_seconds_apart_are_unrelated()
     {
         var backoff = new RestartBackoff(_time);
-        backoff.Failed("app");
-        backoff.Failed("app");
+        backoff.RecordFailure("app");
+        backoff.RecordFailure("app");
 
         _time.Now += TimeSpan.FromSeconds(10);
-        var afterRest = backoff.PauseBefore("app");
-        backoff.Failed("app");
+        var afterRest = backoff.GetDelay("app");
+        backoff.RecordFailure("app");
 
-        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterRest, backoff.PauseBefore("app")));
+        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterRest, backoff.GetDelay("app")));
     }
 
     private sealed class ManualTime : TimeProvider

@@ -25,7 +25,7 @@ public class RestartTests
         await daemon.DisposeAsync();
         await keeper.StartKeeperAsync();
         await using var later = await keeper.GreetAsync();
-        var held = Assert.Single((await later.SeeAsync<KeeperEvent.Holding>()).Resources);
+        var held = Assert.Single((await later.SeeAsync<KeeperEvent.Inventory>()).Resources);
 
         Assert.Equal(("web", 1UL, HeldState.Running), (held.Name, held.Hold, held.State));
         Assert.Contains(leader, keeper.Marked());
@@ -82,7 +82,7 @@ public class RestartTests
 
         Assert.Empty(keeper.Marked());
         await using var later = await keeper.GreetAsync();
-        Assert.True(Assert.Single((await later.SeeAsync<KeeperEvent.Holding>()).Resources).LeaseEnded);
+        Assert.True(Assert.Single((await later.SeeAsync<KeeperEvent.Inventory>()).Resources).LeaseEnded);
     }
 
     [Fact]

@@ -98,7 +98,7 @@ public class RivalTests
 
         await Eventually.HoldsAsync("one more announcement", TimeSpan.FromSeconds(3), () => network.Announcements() > before);
         await Eventually.HoldsAsync("the rival named", Deadline, () => keeper.Log.Contains($"{network.Hardware(2)} claims it too", StringComparison.Ordinal), () => keeper.Log);
-        var remark = Assert.Single((await daemon.SeeAsync<KeeperEvent.Seen>(static seen => seen.Remarks!.Count > 0)).Remarks!);   // without another look
+        var remark = Assert.Single((await daemon.SeeAsync<KeeperEvent.ScanResult>(static seen => seen.Remarks!.Count > 0)).Remarks!);   // without another look
         Assert.Equal(("claimed", $"{network.Hardware(2)} claims {address.Split('/')[0]} too"), (remark.Kind, remark.Text));
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
     }
@@ -157,8 +157,8 @@ public class RivalTests
 
         network.Claim(TwoHosts.Old);
 
-        Assert.Equal(network.Hardware(2), listeners[0].Claimant());
-        Assert.All(listeners.Skip(1), static listener => Assert.Null(listener.Claimant()));
+        Assert.Equal(network.Hardware(2), listeners[0].TakeClaimant());
+        Assert.All(listeners.Skip(1), static listener => Assert.Null(listener.TakeClaimant()));
         foreach (var listener in listeners) listener.Dispose();
     }
 

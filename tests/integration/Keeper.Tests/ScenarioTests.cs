@@ -43,18 +43,18 @@ public class ScenarioTests
             case "keeper freezes": _ = Posix.Kill(keeper.Id, SignalStop); break;
             case "keeper wakes": _ = Posix.Kill(keeper.Id, SignalContinue); break;
             case "keeper dies": await keeper.KillKeeperAsync(); break;
-            case "holds nothing": Assert.DoesNotContain((await daemon.SeeAsync<KeeperEvent.Holding>()).Resources, IsThere); break;
+            case "holds nothing": Assert.DoesNotContain((await daemon.SeeAsync<KeeperEvent.Inventory>()).Resources, IsThere); break;
             case "left": Assert.NotEmpty(keeper.Marked()); break;
             case "nothing left": await keeper.NothingRunsAsync(); break;
             case var _ when words[0] == "start": await daemon.StartScriptAsync(words[1], last, Program); break;
             case var _ when words[0] == "stop": await daemon.StopAsync(words[1], last); break;
             case var _ when words[0] == "runs": await daemon.RunsAsync(last); break;
-            case var _ when words[0] == "holds": Assert.Equal(last, Assert.Single((await daemon.SeeAsync<KeeperEvent.Holding>()).Resources, IsThere).Hold); break;
+            case var _ when words[0] == "holds": Assert.Equal(last, Assert.Single((await daemon.SeeAsync<KeeperEvent.Inventory>()).Resources, IsThere).Hold); break;
             case var _ when words[0] == "stopped": Assert.False((await daemon.StoppedAsync(last)).LeaseEnded); break;
             case var _ when words[0] == "let": Assert.True((await daemon.StoppedAsync(last)).LeaseEnded); break;
             default: throw new InvalidOperationException($"nobody knows how to play: {step}");
         }
     }
 
-    private static bool IsThere(KeptResource resource) => resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
+    private static bool IsThere(HeldResourceStatus resource) => resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
 }

@@ -204,7 +204,7 @@ public class ScriptTests
         var service = await ServiceAsync(script);
 
         keeper.Lease.Write(0);
-        await Eventually.HoldsAsync("its service end", Deadline, () => ProcessEntry.Of(service) is not { IsGone: false });
+        await Eventually.HoldsAsync("its service end", Deadline, () => ProcessEntry.Read(service) is not { IsZombie: false });
 
         await File.WriteAllTextAsync($"{script}.go", "");
         Assert.True((await daemon.StoppedAsync(1)).LeaseEnded);
@@ -224,7 +224,7 @@ public class ScriptTests
     {
         var service = new ScriptService(new ScriptSettings("/etc/init.d/httpd", StatusIsText: true));
 
-        Assert.Equal(runs ? ServiceState.Running : ServiceState.Stopped, service.Read(new ExitStatus(0), said).State);
+        Assert.Equal(runs ? ServiceState.Running : ServiceState.Stopped, service.ParseStatus(new ExitStatus(0), said).State);
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public class SocketTests
         await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n{\"message\":\"hello\",\"node\":\"n1\",\"boot\":\"b\"}\n"));
 
         Assert.IsType<KeeperEvent.Rejected>(await NextAsync(answers));
-        Assert.IsType<KeeperEvent.Holding>(await NextAsync(answers));
+        Assert.IsType<KeeperEvent.Inventory>(await NextAsync(answers));
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public class SocketTests
     private static async Task<Socket> ConnectAsync(KeeperRun keeper)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(KeeperDirectory.Socket(keeper.Directory)));
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(keeper.Directory)));
         return socket;
     }
 

@@ -11,13 +11,13 @@ internal sealed class TestDaemon : IAsyncDisposable
     private readonly List<KeeperEvent> _told = [];
     private readonly Task _reading;
 
-    public TestDaemon(KeeperLink link)
+    public TestDaemon(KeeperConnection link)
     {
         Link = link;
         _reading = ReadAsync();
     }
 
-    public KeeperLink Link { get; }
+    public KeeperConnection Link { get; }
 
     /// <summary>The keeper has closed the connection.</summary>
     public bool IsLost => _reading.IsCompleted;
@@ -48,20 +48,20 @@ internal sealed class TestDaemon : IAsyncDisposable
         Assert.True(await Link.SendAsync(new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive), CancellationToken.None));
 
     /// <summary>Names the watchdog of the machine and returns the first answer.</summary>
-    public async Task<KeeperEvent.Guarded> GuardAsync(string device, bool isTrusted = false)
+    public async Task<KeeperEvent.WatchdogStatus> GuardAsync(string device, bool isTrusted = false)
     {
-        Assert.True(await Link.SendAsync(new KeeperCommand.Guard(device, isTrusted), CancellationToken.None));
-        return await SeeAsync<KeeperEvent.Guarded>();
+        Assert.True(await Link.SendAsync(new KeeperCommand.ConfigureWatchdog(device, isTrusted), CancellationToken.None));
+        return await SeeAsync<KeeperEvent.WatchdogStatus>();
     }
 
     public async Task StopAsync(string name, ulong hold, long? stopTimeoutMs = null) => Assert.True(await Link.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
 
     /// <summary>Has it look which of these run though it has not started them.</summary>
-    public async Task<IReadOnlyList<string>> LookAsync(ulong number, params KeeperCommand.Seek[] sought)
+    public async Task<IReadOnlyList<string>> LookAsync(ulong number, params KeeperCommand.AddScanTarget[] sought)
     {
         foreach (var each in sought) Assert.True(await Link.SendAsync(each, CancellationToken.None));
-        Assert.True(await Link.SendAsync(new KeeperCommand.Look(number), CancellationToken.None));
-        return (await SeeAsync<KeeperEvent.Seen>(seen => seen.Number == number)).Names;
+        Assert.True(await Link.SendAsync(new KeeperCommand.Scan(number), CancellationToken.None));
+        return (await SeeAsync<KeeperEvent.ScanResult>(seen => seen.Number == number)).Names;
     }
 
     public Task<KeeperEvent.Running> RunsAsync(ulong hold) => SeeAsync<KeeperEvent.Running>(told => told.Hold == hold);

@@ -16,7 +16,7 @@ internal sealed partial class TwoHosts : IDisposable
     public const string New = "fd98::100/64";
 
     private readonly VirtualNetwork _network = new(nodes: 2, links: 1);
-    private readonly NetworkCard _neighbour;
+    private readonly HostInterface _neighbour;
 
     public TwoHosts()
     {
@@ -72,19 +72,19 @@ internal sealed partial class TwoHosts : IDisposable
     /// <summary>The neighbour tells all that the address is with it.</summary>
     public void Claim(string address) => _network.Within(2, () =>
     {
-        using var neighbours = new Neighbours(new Segments(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
+        using var neighbours = new NeighbourChannel(new SegmentListenerPool(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
         neighbours.Announce();
     });
 
     /// <summary>Listens on the keeper's host who claims these addresses.</summary>
-    public IReadOnlyList<Neighbours> Listen(IEnumerable<string> addresses)
+    public IReadOnlyList<NeighbourChannel> Listen(IEnumerable<string> addresses)
     {
-        List<Neighbours> listeners = [];
+        List<NeighbourChannel> listeners = [];
         var card = CardOf(1);
         _network.Within(1, () =>
         {
-            var segments = new Segments(static _ => false);
-            listeners.AddRange(addresses.Select(address => new Neighbours(segments, card, IPAddress.Parse(address))));
+            var segments = new SegmentListenerPool(static _ => false);
+            listeners.AddRange(addresses.Select(address => new NeighbourChannel(segments, card, IPAddress.Parse(address))));
         });
         return listeners;
     }
@@ -131,7 +131,7 @@ internal sealed partial class TwoHosts : IDisposable
 
     public void Dispose() => _network.Dispose();
 
-    private NetworkCard CardOf(int host) => new("l0", int.Parse(Ip(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
+    private HostInterface CardOf(int host) => new("l0", int.Parse(Ip(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
         [.. Hardware(host).Split(':').Select(static part => byte.Parse(part, NumberStyles.HexNumber, CultureInfo.InvariantCulture))]);
 
     [GeneratedRegex(@"counter packets (\d+)")]

@@ -186,7 +186,7 @@ public class UnitStopTests
         else node.Systemd.Say("kill", "--signal=SIGKILL", "app");
 
         await node.Daemon.StoppedAsync(1);
-        Assert.DoesNotContain(node.Daemon.Told, static told => told is KeeperEvent.Troubled { Trouble: HeldTrouble.Stuck });
+        Assert.DoesNotContain(node.Daemon.Told, static told => told is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
         Assert.Equal("0", node.Show("MainPID"));
     }
 
@@ -289,7 +289,7 @@ public class UnitStopTests
         public async Task IsStuckAsync(string reason)
         {
             await Daemon.SeeAsync<KeeperEvent.Troubled>(told =>
-                told.Trouble is HeldTrouble.Stuck && told.Reason.Contains(reason, StringComparison.Ordinal));
+                told.Trouble is HeldResourceProblem.Stuck && told.Reason.Contains(reason, StringComparison.Ordinal));
             Assert.Empty(Daemon.Told.OfType<KeeperEvent.Stopped>());
         }
 

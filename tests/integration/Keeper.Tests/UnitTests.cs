@@ -16,7 +16,7 @@ public class UnitTests
     [InlineData("0::/user.slice/user-0.slice/user@0.service/app.slice/keeper.service/membership-12-3", "keeper.service")]
     [InlineData("4:memory:/\n1:name=systemd:/system.slice/keeper.service\n0::/", "keeper.service")]
     [InlineData("0::/user.slice/user-0.slice/session-1.scope", null)]
-    public void Its_unit_is_found_by_its_group_also_from_one_below_that(string groups, string? unit) => Assert.Equal(unit, UnitJobs.UnitOf(groups.Split('\n')));
+    public void Its_unit_is_found_by_its_group_also_from_one_below_that(string groups, string? unit) => Assert.Equal(unit, UnitJobs.FindUnit(groups.Split('\n')));
 
     [SystemdFact]
     public async Task A_restart_leaves_all_running_and_a_stop_gives_it_back_first()
@@ -37,7 +37,7 @@ public class UnitTests
         await using var next = await keeper.ReachAsync();
         Assert.Equal([program], keeper.Marked());
         string Restarts() => systemd.Say("show", "--property=Restart", "--value", "db").Output.Trim();
-        await next.LookAsync(1, new KeeperCommand.Seek("db", "systemd", """{"unit":"db.service"}"""));
+        await next.LookAsync(1, new KeeperCommand.AddScanTarget("db", "systemd", """{"unit":"db.service"}"""));
         await Eventually.HoldsAsync("systemd know that the cluster has db", Deadline, () => Restarts() == "no");
 
         Assert.Equal(0, systemd.Say("stop", "--no-block", Unit).Code);

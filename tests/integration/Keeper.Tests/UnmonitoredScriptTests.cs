@@ -37,7 +37,7 @@ public class UnmonitoredScriptTests
         await using var daemon = await keeper.GreetAsync();
         var script = await WriteAsync(keeper, "echo running");
 
-        Assert.Empty(await daemon.LookAsync(1, new KeeperCommand.Seek("helper", "script", Settings(script, ""))));
+        Assert.Empty(await daemon.LookAsync(1, new KeeperCommand.AddScanTarget("helper", "script", Settings(script, ""))));
         Assert.False(File.Exists($"{script}.calls"));
     }
 

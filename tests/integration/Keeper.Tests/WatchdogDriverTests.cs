@@ -49,11 +49,11 @@ public sealed class WatchdogDriverTests : IDisposable
         Write("module/ipmi_watchdog/parameters/nowayout", nowayout);
         Write("class/watchdog/watchdog0/nowayout", "1");
 
-        var traits = new WatchdogDrivers(_sysfs).TraitsOf("IPMI", options: 0, "/dev/watchdog");
+        var traits = new WatchdogDrivers(_sysfs).GetTraits("IPMI", options: 0, "/dev/watchdog");
 
         Assert.Equal(isProof,
-            WatchdogProof.Objection(traits, WatchdogProof.TimeMin, isKept: true, pausedBy: null, isTrusted: false) is null);
-        Assert.Equal(isEndless, traits.IsEndless);
+            WatchdogEligibility.GetIneligibleReason(traits, WatchdogEligibility.TimeoutMin, isStored: true, hypervisor: null, isTrusted: false) is null);
+        Assert.Equal(isEndless, traits.IsNoWayOut);
     }
 
     [Theory]
@@ -64,7 +64,7 @@ public sealed class WatchdogDriverTests : IDisposable
         Write("class/watchdog/watchdog0/identity", "iTCO_wdt");
         Write("class/watchdog/watchdog0/nowayout", "1");
 
-        Assert.Equal(isEndless, new WatchdogDrivers(_sysfs).TraitsOf(identity, MagicClose, "/dev/watchdog").IsEndless);
+        Assert.Equal(isEndless, new WatchdogDrivers(_sysfs).GetTraits(identity, MagicClose, "/dev/watchdog").IsNoWayOut);
     }
 
     public void Dispose() => Directory.Delete(_sysfs, recursive: true);

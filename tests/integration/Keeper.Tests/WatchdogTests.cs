@@ -7,7 +7,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>When this machine is reset by its watchdog, and when it is not.</summary>
 public class WatchdogTests
 {
-    private static readonly WatchdogTraits Good = new("iTCO_wdt", IsAlarm: false, OutlivesClose: true, IsEndless: false);
+    private static readonly WatchdogTraits Good = new("iTCO_wdt", IsAlarmOnly: false, OutlivesClose: true, IsNoWayOut: false);
 
     [Theory]
     [InlineData("timer 1", 10)]
@@ -86,7 +86,7 @@ public class WatchdogTests
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var daemon = await keeper.GreetAsync();
-        Assert.True((await daemon.SeeAsync<KeeperEvent.Holding>()).Resources.Single().Exclusive);
+        Assert.True((await daemon.SeeAsync<KeeperEvent.Inventory>()).Resources.Single().Exclusive);
         var watchdog = new WatchdogFile(keeper);
         await daemon.GuardAsync(watchdog.Path);
         await watchdog.IsFedAsync();
@@ -123,16 +123,16 @@ public class WatchdogTests
         await daemon.StartDiskAsync(await keeper.WriteAsync("disk", WatchdogFile.Disk), isExclusive: true);
         await daemon.RunsAsync(1);
 
-        await daemon.Link.SendAsync(new KeeperCommand.Guard(other.Path, false), CancellationToken.None);
-        await daemon.SeeAsync<KeeperEvent.Guarded>(told => told.Reason == $"{one.Path} stays armed until nothing is left here that must never run twice");
+        await daemon.Link.SendAsync(new KeeperCommand.ConfigureWatchdog(other.Path, false), CancellationToken.None);
+        await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(told => told.Reason == $"{one.Path} stays armed until nothing is left here that must never run twice");
         await one.IsFedAsync();
         await daemon.StopAsync("disk", 1);
 
         await one.IsDisarmedAsync();
         await other.IsFedAsync();
-        await daemon.Link.SendAsync(new KeeperCommand.Guard(null, false), CancellationToken.None);
+        await daemon.Link.SendAsync(new KeeperCommand.ConfigureWatchdog(null, false), CancellationToken.None);
         await other.IsDisarmedAsync();
-        Assert.Equal(0, (await daemon.SeeAsync<KeeperEvent.Guarded>(static told => told.Reason == "no watchdog guards this machine")).WatchdogMs);
+        Assert.Equal(0, (await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason == "no watchdog guards this machine")).WatchdogMs);
     }
 
     [Fact]
@@ -147,15 +147,15 @@ public class WatchdogTests
         Assert.Contains("another program has it", (await late.GuardAsync(watchdog.Path)).Reason, StringComparison.Ordinal);
         Assert.Equal(0, await second.TerminateKeeperAsync());
 
-        await late.SeeAsync<KeeperEvent.Guarded>(static told => told.Reason.Contains("resets this machine 10 s", StringComparison.Ordinal));
+        await late.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason.Contains("resets this machine 10 s", StringComparison.Ordinal));
         await watchdog.IsFedAsync();
     }
 
     [Fact]
     public void It_proves_something_only_where_it_certainly_resets_a_machine_that_nobody_pauses()
     {
-        var time = WatchdogProof.TimeMin;
-        string? Against(WatchdogTraits traits, bool isKept = true, string? pausedBy = null, bool isTrusted = false) => WatchdogProof.Objection(traits, time, isKept, pausedBy, isTrusted);
+        var time = WatchdogEligibility.TimeoutMin;
+        string? Against(WatchdogTraits traits, bool isKept = true, string? pausedBy = null, bool isTrusted = false) => WatchdogEligibility.GetIneligibleReason(traits, time, isKept, pausedBy, isTrusted);
         var software = Good with { Identity = "Software Watchdog" };
 
         Assert.Null(Against(Good));
@@ -163,17 +163,17 @@ public class WatchdogTests
         Assert.Contains("can be paused, and its watchdog with it (kvm)", Against(Good, pausedBy: "kvm"), StringComparison.Ordinal);
         Assert.Null(Against(software, pausedBy: "kvm", isTrusted: true));
 
-        Assert.Contains("alarm", Against(Good with { IsAlarm = true }, isTrusted: true), StringComparison.Ordinal);
+        Assert.Contains("alarm", Against(Good with { IsAlarmOnly = true }, isTrusted: true), StringComparison.Ordinal);
         Assert.Contains("stops it when the keeper dies", Against(Good with { OutlivesClose = false }, isTrusted: true), StringComparison.Ordinal);
         Assert.Contains("FileDescriptorStoreMax=", Against(Good, isKept: false, isTrusted: true), StringComparison.Ordinal);
-        Assert.Contains("below 10 s", WatchdogProof.Objection(Good, time - TimeSpan.FromSeconds(1), isKept: true, pausedBy: null, isTrusted: true), StringComparison.Ordinal);
+        Assert.Contains("below 10 s", WatchdogEligibility.GetIneligibleReason(Good, time - TimeSpan.FromSeconds(1), isStored: true, hypervisor: null, isTrusted: true), StringComparison.Ordinal);
     }
 
     /// <summary>Of a device that no machine has: were it not refused it would not be found.</summary>
     [Fact]
     public void Tests_and_what_they_start_open_no_real_one()
     {
-        var refusal = Assert.Throws<ResourceException>(static () => new KernelWatchdogs().Open("/dev/watchdog-of-no-machine"));
+        var refusal = Assert.Throws<ResourceException>(static () => new KernelWatchdogProvider().Open("/dev/watchdog-of-no-machine"));
 
         Assert.Equal("/dev/watchdog-of-no-machine is not opened: MEMBERSHIP_NO_WATCHDOG is set in the environment of the keeper", refusal.Message);
     }
@@ -181,7 +181,7 @@ public class WatchdogTests
     [Fact]
     public void What_is_no_watchdog_is_not_taken_for_one()
     {
-        var refusal = Assert.Throws<ResourceException>(static () => KernelWatchdog.Of(Posix.Open("/dev/null", Posix.ReadWrite | Posix.CloseOnExec, 0)));
+        var refusal = Assert.Throws<ResourceException>(static () => KernelWatchdog.FromDescriptor(Posix.Open("/dev/null", Posix.ReadWrite | Posix.CloseOnExec, 0)));
 
         Assert.StartsWith("/dev/null is no watchdog: ", refusal.Message, StringComparison.Ordinal);
     }

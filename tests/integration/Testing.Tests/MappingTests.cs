@@ -25,7 +25,7 @@ public sealed class MappingTests
     {
         var view = View(isTransitional);
 
-        Assert.Equal(Json(new ProtoViews(new CurrentConfiguration(Configuration)).Of(Installed(view))), Json(Convert.View(view, Revision, new Instant(Time))));
+        Assert.Equal(Json(new ProtoViews(new CurrentConfiguration(Configuration)).ToProto(Installed(view))), Json(ProtoConverter.View(view, Revision, new Instant(Time))));
     }
 
     [Theory]
@@ -38,10 +38,10 @@ public sealed class MappingTests
         var state = new QuorumState(
             view, true, 6, 4, 7, "6 of 7 votes of nodes 1 and 2, need 4; node 3 is missing", members, 12, IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
         var views = new ProtoViews(new CurrentConfiguration(Configuration));
-        var shown = view is null ? null : Convert.View(view, 3, new Instant(5));
+        var shown = view is null ? null : ProtoConverter.View(view, 3, new Instant(5));
 
-        var daemon = new ProtoQuorum(new CurrentConfiguration(Configuration), views).Of(new Verdict(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
-        var here = Convert.Quorum(state, shown, Revision, new Instant(Time));
+        var daemon = new ProtoQuorum(new CurrentConfiguration(Configuration), views).ToProto(new QuorumHistoryEntry(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
+        var here = ProtoConverter.Quorum(state, shown, Revision, new Instant(Time));
 
         Assert.Equal(Json(daemon), Json(here));
         Assert.Contains("nodes n1 and n2, need 4; node n3 is missing", here.Reason, StringComparison.Ordinal);
@@ -79,6 +79,6 @@ public sealed class MappingTests
               - { name: n3, id: 3, links: ["127.0.0.3:20001"] }
             """;
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text), self: null);
-        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
+        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 }

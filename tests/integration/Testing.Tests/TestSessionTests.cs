@@ -68,12 +68,12 @@ public sealed class TestSessionTests
     {
         await using var cluster = await TestCluster.StartAsync(1);
 
-        await SessionRefusals.HoldAsync(new GroupService.GroupServiceClient(cluster.CallsTo(1)));
+        await SessionRefusals.HoldAsync(new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)));
     }
 
     private static async Task<AsyncDuplexStreamingCall<GroupRequest, GroupResponse>> OpenAsync(TestCluster cluster)
     {
-        var session = new GroupService.GroupServiceClient(cluster.CallsTo(1)).Session();
+        var session = new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)).Session();
         await session.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession() });
         Assert.NotNull((await NextAsync(session)).Opened);
         return session;

@@ -211,7 +211,7 @@ public sealed partial class HistoryChecker
 
     private void CheckWhatWasSent(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string what)
     {
-        var sender = Incarnation(new ViewMember(message.Order.Sender, message.Order.SenderBoot));
+        var sender = Incarnation(new ViewMember(message.Order.Sender, message.Order.SenderIncarnation));
         if (node.Groups.Last.TryGetValue(sender.Index, out var last) && message.Order.Counter <= last)
             Broken("I40", $"{node} delivered {what} after message {last} of the same node");
         node.Groups.Last[sender.Index] = message.Order.Counter;

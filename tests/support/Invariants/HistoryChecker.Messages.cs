@@ -9,7 +9,7 @@ public sealed partial class HistoryChecker
     public void Delivered(int incarnation, long at, in Delivery delivery, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
-        var sender = Incarnation(new ViewMember(delivery.Sender, delivery.SenderBoot));
+        var sender = Incarnation(new ViewMember(delivery.Sender, delivery.SenderIncarnation));
         var message = Message(sender, delivery.Counter);
         Deliveries++;
         node.Events.Add(new HistoryEvent(HistoryEventKind.Deliver, at, message.Graph));

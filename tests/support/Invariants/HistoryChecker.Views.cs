@@ -56,7 +56,7 @@ public sealed partial class HistoryChecker
     private void EnterTransitional(IncarnationRecord node, ViewRecord before, ViewRecord view)
     {
         node.Epoch!.Transitional = view;
-        if (view.Id.Old != before.Id.Ring) Broken("I10", $"{node} installed {view}, which does not lead out of {before}");
+        if (view.Id.OldRing != before.Id.Ring) Broken("I10", $"{node} installed {view}, which does not lead out of {before}");
         Comes(node, view, before);
     }
 
@@ -87,7 +87,7 @@ public sealed partial class HistoryChecker
         foreach (var member in transitional.Members)
         {
             if (!regular.MemberSet.Contains(Incarnation(member).Index))
-                Broken("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Boot:x4}, who is not in {regular}");
+                Broken("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, who is not in {regular}");
         }
     }
 

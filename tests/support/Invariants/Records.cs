@@ -220,7 +220,7 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
         return null;
     }
 
-    public override string ToString() => $"{Name.Node}/{(ushort)Name.Boot:x4}";
+    public override string ToString() => $"{Name.Node}/{(ushort)Name.Incarnation:x4}";
 }
 
 /// <summary>A node with one disk: what I11 counts along. A restart without the disk starts a new one.</summary>

@@ -41,7 +41,7 @@ internal sealed class StandInDevice : IDisposable
 
     /// <summary>A plug of it, as an order names it.</summary>
     /// <param name="ip">Of the device: plugs of one device are spoken to one after the other.</param>
-    public PowerDevice Plug(string plug, long timeoutMs = 20_000, string? secretFile = null, string ip = "pdu") =>
+    public FenceDeviceSpec Plug(string plug, long timeoutMs = 20_000, string? secretFile = null, string ip = "pdu") =>
         new(Agent, new Dictionary<string, string> { ["ip"] = ip, ["plug"] = plug, ["state_dir"] = Folder }, secretFile, timeoutMs);
 
     /// <inheritdoc/>

@@ -25,7 +25,7 @@ public sealed partial class Host
         set
         {
             field = value.HasSameNodes(_world.Nodes) ? _world.Nodes : value;
-            _linkDown = QuorumOnDisk?.Terms.Electorate?.Rules.LinkDown ?? File?.LinkDown ?? _world.LinkDown;
+            _linkDown = QuorumOnDisk?.Voting.VoterSet?.Options.LinkDown ?? File?.LinkDown ?? _world.LinkDown;
         }
     }
 
@@ -41,13 +41,13 @@ public sealed partial class Host
         CopyFile(file);
         if (Awake() is not { } node) return;
         _world.Trace(this, $"reads a file with {string.Join(' ', file.Voters)}, lease {file.Lease.TotalMilliseconds} ms");
-        node.OnFileRead(Local, new Electorate(file, ""), "", null, this);
+        node.OnFileRead(Local, new VoterSet(file, ""), "", null, this);
         AfterInput();
     }
 
     void INodeObserver.ConfigurationChanged(ClusterConfigurationState state)
     {
-        if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.InForce.Rules.Voters)}, reaches {string.Join(',', state.Nodes)} {state.Waits}");
+        if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.Active.Options.Voters)}, reaches {string.Join(',', state.Nodes)} {state.WaitReason}");
         FollowSoon();
     }
 
@@ -62,7 +62,7 @@ public sealed partial class Host
     }
 
     private bool IsFollowing(MembershipNode node) =>
-        node.Configuration.InForce.Rules.LinkDown == _linkDown && node.NodesWanted.SequenceEqual(Table.Nodes(Table.All));
+        node.Configuration.Active.Options.LinkDown == _linkDown && node.RequiredNodes.SequenceEqual(Table.Nodes(Table.All));
 
     private void Follow(int generation)
     {
@@ -76,7 +76,7 @@ public sealed partial class Host
         }
 
         if (IsFollowing(Node)) return;
-        var (rules, wanted) = (Node.Configuration.InForce.Rules, Node.NodesWanted);
+        var (rules, wanted) = (Node.Configuration.Active.Options, Node.RequiredNodes);
         NoteAwake();
         var table = new NodeTable(wanted);
         var (links, totem) = (_world.LinkOptions(Id, table, rules.LinkDown, Keys), _world.TotemOptions(Id, table, rules));

@@ -20,7 +20,7 @@ public sealed partial class Host
     public long Synchronisations => _synchronisations + (Node?.Groups.Counters.Synchronisations ?? 0);
 
     /// <summary>Exchanges that the end of their view cut off.</summary>
-    public long SynchronisationsCut => _synchronisationsCut + (Node?.Groups.Counters.SynchronisationsCut ?? 0);
+    public long SynchronisationsCut => _synchronisationsCut + (Node?.Groups.Counters.SynchronisationsAborted ?? 0);
 
     /// <summary>A session asks to join a group.</summary>
     public void JoinGroup(int place, string group)
@@ -93,7 +93,7 @@ public sealed partial class Host
     {
         if (Node is not { } node) return;
         var counters = node.Groups.Counters;
-        if (counters.Ghosts > 0) throw new PromiseBrokenException("D18", $"node {Id} had {counters.Ghosts} memberships that their own node did not confirm");
+        if (counters.UnconfirmedMemberships > 0) throw new PromiseBrokenException("D18", $"node {Id} had {counters.UnconfirmedMemberships} memberships that their own node did not confirm");
         foreach (var error in Enum.GetValues<GroupError>())
         {
             if (error is GroupError.StaleJoinList or GroupError.NotSynchronised || counters.Dropped(error) == 0) continue;
@@ -112,14 +112,14 @@ public sealed partial class Host
     {
         CheckSlept(isRegularView: false);
         if (_world.Distortion?.TellsGroupChange?.Invoke(this, change) != false) _world.History.GroupChanged(Incarnation, _world.Now, change);
-        if (_world.TraceSink is not null) _world.Trace(this, Describe.Of(change));
+        if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(change));
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         CheckSlept(isRegularView: false);
         _world.History.GroupMessage(Incarnation, _world.Now, message, KeyedHashCipherSuite.Fold(0, payload), payload.Length);
-        if (_world.TraceSink is not null) _world.Trace(this, Describe.Of(message, payload.Length));
+        if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(message, payload.Length));
     }
 
     void INodeObserver.GroupDropped(ulong counter)

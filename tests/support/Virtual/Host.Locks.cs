@@ -16,7 +16,7 @@ public sealed partial class Host
     internal IReadOnlyList<ILockProgram> LockPrograms => _lockPrograms;
 
     /// <summary>Where the locks of this process were last looked at.</summary>
-    internal Place LocksSeen { get; private set; }
+    internal LogPosition LocksSeen { get; private set; }
 
     /// <summary>Begins programs that use locks until <see cref="EndLocks"/>.</summary>
     /// <param name="programs">How many.</param>
@@ -45,24 +45,24 @@ public sealed partial class Host
     internal void CheckLocksAtRest()
     {
         if (_lockPrograms.Length == 0 || Node is not { } node) return;
-        if (_lockPrograms.OfType<Worker>().FirstOrDefault(static worker => worker.Left.Length > 0) is { } waiting) throw new PromiseBrokenException("I48", $"at rest {waiting} has no answer, or could not give back: {waiting.Left}; node {Id} knows of {string.Join("; ", node.Locks.Lines)}");
+        if (_lockPrograms.OfType<Worker>().FirstOrDefault(static worker => worker.Left.Length > 0) is { } waiting) throw new PromiseBrokenException("I48", $"at rest {waiting} has no answer, or could not give back: {waiting.Left}; node {Id} knows of {string.Join("; ", node.Locks.Entries)}");
         var isUnused = _world.Hosts.All(static host => host.Node?.Locks is not { IsLive: true });   // then nothing is said of locks
-        if (!node.Locks.IsClear && !isUnused) throw new PromiseBrokenException("I46", $"at rest node {Id} {(node.Locks.IsLive ? "is not sure that nobody outside holds a lock" : "has no table of locks")}");
-        if (node.Locks.Lines.FirstOrDefault() is { Name: not null } left) throw new PromiseBrokenException("I46", $"at rest node {Id} knows of {left}, and no program has or wants a lock");
+        if (!node.Locks.EarlierLeasesExpired && !isUnused) throw new PromiseBrokenException("I46", $"at rest node {Id} {(node.Locks.IsLive ? "is not sure that nobody outside holds a lock" : "has no table of locks")}");
+        if (node.Locks.Entries.FirstOrDefault() is { Name: not null } left) throw new PromiseBrokenException("I46", $"at rest node {Id} knows of {left}, and no program has or wants a lock");
     }
 
     private void LookAtLocks(MembershipNode node)
     {
-        if (_world.Referee is not { } referee || _isBetweenViews || !node.Locks.IsLive || node.LocksPlace == LocksSeen) return;
+        if (_world.Referee is not { } referee || _isBetweenViews || !node.Locks.IsLive || node.LocksPosition == LocksSeen) return;
         referee.Look(this, node);
-        LocksSeen = node.LocksPlace;
+        LocksSeen = node.LocksPosition;
     }
 
-    void INodeObserver.LockNews(in LockNews news)
+    void INodeObserver.OnLockEvent(in LockEvent lockEvent)
     {
-        var (number, told) = (news.Session.Number, news);
-        _world.Trace(this, $"tells session {number}: {news.What} {news.Mode} of {news.Request}, token {news.Token:x}");
-        if (news.What == LockNewsKind.Granted && Node is { } node && node.LocksHeldUntil <= node.LastInput.At) throw new PromiseBrokenException("I58", $"session {number} of node {Id} hears that it has a lock, and may not act on it");
+        var (number, told) = (lockEvent.Session.Number, lockEvent);
+        _world.Trace(this, $"tells session {number}: {lockEvent.Kind} {lockEvent.Mode} of {lockEvent.Request}, token {lockEvent.Token:x}");
+        if (lockEvent.Kind == LockEventKind.Granted && Node is { } node && node.LocksHeldUntil <= node.LastInput.At) throw new PromiseBrokenException("I58", $"session {number} of node {Id} hears that it has a lock, and may not act on it");
         (Array.Find(_lockPrograms, program => program.Is(this, number, Generation)) ?? _world.Hosts.SelectMany(static host => host._lockPrograms).FirstOrDefault(program => program.Is(this, number, Generation)))?.Hear(told);
     }
 }

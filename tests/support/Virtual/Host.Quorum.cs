@@ -47,7 +47,7 @@ public sealed partial class Host
     }
 
     /// <summary>What the session with the witness says now; null: nothing, or the lease has ended.</summary>
-    public void TellWitness(WitnessAnswer? answer)
+    public void TellWitness(WitnessResponse? answer)
     {
         if (Awake() is not { } node) return;
         _world.Trace(this, answer is null ? "has nothing of the witness" : $"hears the witness: {(answer.IsGranted ? "granted" : "refused")} for {answer.Ring}: {answer.Reason}");
@@ -75,10 +75,10 @@ public sealed partial class Host
         var state = node.Quorum;
         if (state.IsSynchronizing || state.View?.Id != View?.Id || !state.IsQuorate)
             throw new PromiseBrokenException("I32", $"at rest node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {View?.Id}: {state.Reason}");
-        if (File is { TrackExpectedVotes: true } && state.Expected > QuorumRule.Full(File).Expected && node.Configuration.Waits.Contains("have no quorum", StringComparison.Ordinal))
+        if (File is { TrackExpectedVotes: true } && state.Expected > QuorumRule.DecideWithAllPresent(File).Expected && node.Configuration.WaitReason.Contains("have no quorum", StringComparison.Ordinal))
             throw new NothingPromisedException("operators have left more votes expected than the file has, and these are tracked: it waits for them to expect fewer");
-        if (node.Configuration is not { Waits: "", Coming.Count: 0 } configuration || configuration.InForce != new Electorate(File, ""))
-            throw new PromiseBrokenException("I32", $"at rest node {Id} does not go by its file, which all nodes have: {node.Configuration.Waits}");
+        if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration || configuration.Active != new VoterSet(File, ""))
+            throw new PromiseBrokenException("I32", $"at rest node {Id} does not go by its file, which all nodes have: {node.Configuration.WaitReason}");
         var waiting = _changes.Count(change => change.Value is { Length: 0 });
         if (waiting > 0) throw new PromiseBrokenException("I32", $"at rest {waiting} changes of quorum that node {Id} was asked for have no answer");
     }
@@ -141,11 +141,11 @@ public sealed partial class Host
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastWithoutQuorum = _world.Now;
-        if (state is { IsQuorate: true, Votes: 0, RulesNumber: 0 }) throw new NothingPromisedException("by the first rules, which are in force until all nodes have met, half of no votes can decide");
-        if (state.RulesNumber == 0) ByFirstRulesUntil = long.MaxValue;
+        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new NothingPromisedException("by the first rules, which are in force until all nodes have met, half of no votes can decide");
+        if (state.ProtocolVersion == 0) ByFirstRulesUntil = long.MaxValue;
         else if (ByFirstRulesUntil == long.MaxValue) ByFirstRulesUntil = _world.Now;
         _world.History.QuorumChanged(Incarnation, _world.Now, _world.Distortion?.Quorum?.Invoke(this, state) ?? state);
-        if (_world.TraceSink is not null) _world.Trace(this, Describe.Of(state));
+        if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(state));
     }
 
     void INodeEffects.PersistQuorum(QuorumRecord record)

@@ -200,7 +200,7 @@ public sealed partial class Host
 
     void INodeObserver.StartResource(ResourceSpec spec, ulong hold)
     {
-        if (ReachesKeeper) Keeper.TakeStart(spec, hold, Node!.Quorum.RulesNumber, _mayHoldUntil);   // not null: it says so
+        if (ReachesKeeper) Keeper.TakeStart(spec, hold, Node!.Quorum.ProtocolVersion, _mayHoldUntil);   // not null: it says so
     }
 
     void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)
@@ -222,7 +222,7 @@ public sealed partial class Host
         if (_knowsKeeper || _world.Keepers is null) Keeper.Extend(_mayHoldUntil);
     }
 
-    void INodeObserver.OperationDone(ulong number) => _world.Words?.Done(this, number, Node!.Replication.Place);   // not null: it says so
+    void INodeObserver.OperationDone(ulong number) => _world.Words?.Done(this, number, Node!.Replication.Position);   // not null: it says so
 
     void INodeObserver.ResourcesChanged(FailoverState state)
     {

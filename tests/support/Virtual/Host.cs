@@ -51,7 +51,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
     /// <summary>The node; null while no process runs.</summary>
     public MembershipNode? Node { get; private set; }
 
-    public BootId Boot { get; private set; }
+    public IncarnationId Boot { get; private set; }
 
     /// <summary>Number of this start in the history; -1 before the first.</summary>
     public int Incarnation { get; private set; } = -1;
@@ -132,7 +132,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
 
         if (_isWithoutPower) (_isWithoutPower, StartedMachineAt) = (false, _world.Now);
         Generation++;
-        Boot = new BootId(_random.NextUInt64(), _random.NextUInt64());
+        Boot = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
         Incarnation = _world.History.Begin(new ViewMember(Id, Boot.Short), hasDisk && !isOlderDisk);
         (View, Views, BusyUntil, SlowBy, _tickAt, TripwireNeighbours) = (null, 0, 0, 0, long.MaxValue, NodeSet.Empty);
         (_isLeaving, _sleepsSince, _sleptThrough, _deliveredAfterSleep) = (false, null, null, null);
@@ -432,7 +432,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         _world.OnInstalled(this, view);
     }
 
-    void INodeObserver.Failed(ulong counter)
+    void INodeObserver.MessageFailed(ulong counter)
     {
         _world.History.Failed(Incarnation, _world.Now, counter);
         _world.MessageFailed?.Invoke(this, counter);
@@ -454,7 +454,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         ClearSocket();
     }
 
-    void INodeObserver.Fact(NodeFact fact) => _world.OnFact(this, fact);
+    void INodeObserver.LogEvent(NodeLogEvent nodeEvent) => _world.OnFact(this, nodeEvent);
 
     void INodeEffects.Left()
     {

@@ -15,7 +15,7 @@ internal interface ILockProgram
     bool Is(Host daemon, uint session, int generation);
 
     /// <summary>Its daemon says something.</summary>
-    void Hear(LockNews news);
+    void Hear(LockEvent news);
 
     /// <summary>Gives back what it has, and wants nothing more.</summary>
     void End();

@@ -73,27 +73,27 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     }
 
     /// <inheritdoc/>
-    public void Hear(LockNews news) => Later(() =>
+    public void Hear(LockEvent news) => Later(() =>
     {
         if (news.Session != _id) return;
         if (news.Request != 0 && (news.Request != _request || _name is null))
         {
-            if (moves && news.What == LockNewsKind.Granted) GiveBack(news.Request);   // it was given back to the last daemon, maybe too late
+            if (moves && news.Kind == LockEventKind.Granted) GiveBack(news.Request);   // it was given back to the last daemon, maybe too late
             return;
         }
 
-        switch (news.What)
+        switch (news.Kind)
         {
-            case LockNewsKind.Resumed: Arrive(); break;
-            case LockNewsKind.Granted when _movesUntil is not null && _held is not null: _isKnownThere = true; break;   // what it was changing into another mode it is changing still
-            case LockNewsKind.Granted:
+            case LockEventKind.Resumed: Arrive(); break;
+            case LockEventKind.Granted when _movesUntil is not null && _held is not null: _isKnownThere = true; break;   // what it was changing into another mode it is changing still
+            case LockEventKind.Granted:
                 (_granted, _token, _isConverting, _isKnownThere) = (news.Mode, news.Token, false, true);
                 Begin();
                 break;
-            case LockNewsKind.Busy or LockNewsKind.Deadlock when _granted is not null: _isConverting = false; break;
-            case LockNewsKind.Busy: _name = null; break;
-            case LockNewsKind.Lost: Forget(); break;
-            case LockNewsKind.Wanted when _held is not null: Answer(); break;
+            case LockEventKind.Busy or LockEventKind.Deadlock when _granted is not null: _isConverting = false; break;
+            case LockEventKind.Busy: _name = null; break;
+            case LockEventKind.Lost: Forget(); break;
+            case LockEventKind.Wanted when _held is not null: Answer(); break;
             default: break;
         }
     });
@@ -245,7 +245,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     {
         var (session, request, mode, waits) = (_session, _request, Modes[random.Next(Modes.Length)], random.Chance(0.8));
         _isConverting = true;
-        _held = LockModes.Common(_held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
+        _held = LockModes.ModeDuringConversion(_held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
         Trace($"wants {mode} of {_name}, and acts on {_held}");
         Tell((node, daemon) => node.ConvertLock(daemon.Local, session, new LockOperation.Convert(session, request, mode, waits), daemon));
     }
@@ -253,7 +253,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     /// <summary>An operator takes a lock from somebody.</summary>
     private void Revoke() => Tell((node, daemon) =>
     {
-        var lines = node.Locks.Lines.ToList();
+        var lines = node.Locks.Entries.ToList();
         if (lines.Count == 0) return;
         var session = lines[random.Next(lines.Count)].Session;
         Trace($"ends session {session.Number} of {session.Node.Value}");

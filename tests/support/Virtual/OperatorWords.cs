@@ -27,7 +27,7 @@ internal sealed class OperatorWords(World world)
             _words.Add(new Word(host, host.Generation, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
     }
 
-    public void Done(Host host, ulong number, Place place)
+    public void Done(Host host, ulong number, LogPosition place)
     {
         if (_words.Find(word => word.Host == host && word.Generation == host.Generation && word.Number == number) is { } done) (done.Settled, done.Era) = (world.Now, place.Era);
     }

@@ -36,7 +36,7 @@ public sealed partial class World
     /// By the rules of the first daemons with locks both of two machines that can act alone may give one lock away. So may a pair in mode two-node as long as one of them goes by these rules, or did just now: the other one may have left that mode meanwhile.
     /// </summary>
     private bool MayAllGive(List<Host> hosts) =>
-        hosts.TrueForAll(static host => host.Node is { Quorum: { RulesNumber: 0, QuorateAlone.Count: > 0 } })
+        hosts.TrueForAll(static host => host.Node is { Quorum: { ProtocolVersion: 0, QuorateAlone.Count: > 0 } })
         || (_options.Quorum is { Mode: QuorumMode.TwoNode } && hosts.Exists(host => host.ByFirstRulesUntil >= Now - FirstLeases));
 
     /// <summary>What was given by the first rules is over so long after them.</summary>
@@ -56,7 +56,7 @@ public sealed partial class World
         {
             foreach (var holder in other.LockPrograms)
             {
-                if (holder != program && holder.Holds(name) is { } held && !LockModes.GoTogether(held, mode) && !MayAllGive([host, other]))
+                if (holder != program && holder.Holds(name) is { } held && !LockModes.AreCompatible(held, mode) && !MayAllGive([host, other]))
                     throw new PromiseBrokenException("I44", $"a program of node {host.Id} has {name} ({mode}) while one of node {other.Id} has it ({held})");
             }
         }
@@ -67,10 +67,10 @@ public sealed partial class World
     /// <summary>I45, for a program that begins to act on a name beside nobody whom its mode keeps out.</summary>
     internal void CheckToken(Host host, ILockProgram program, string name, LockMode mode, ulong token)
     {
-        if (!LockModes.KeepsOut(mode)) return;
+        if (!LockModes.HasFencingToken(mode)) return;
         foreach (var earlier in Enum.GetValues<LockMode>())
         {
-            if (Words is null || LockModes.GoTogether(earlier, mode) || !_lastTokens.TryGetValue((name, earlier), out var last)) continue;
+            if (Words is null || LockModes.AreCompatible(earlier, mode) || !_lastTokens.TryGetValue((name, earlier), out var last)) continue;
             if (token < last.Token || (token == last.Token && last.Program != program)) throw new PromiseBrokenException("I45", $"a program of node {host.Id} has {name} ({mode}) with token {token:x} after one that had it ({earlier}) with {last.Token:x}");
         }
 

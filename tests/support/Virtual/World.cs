@@ -164,7 +164,7 @@ public sealed partial class World
     public Action<int, bool>? StepDue { get; set; }
 
     /// <summary>Called for each fact a node reports.</summary>
-    public Action<Host, NodeFact>? FactReported { get; set; }
+    public Action<Host, NodeLogEvent>? FactReported { get; set; }
 
     /// <summary>Called for each delivery. The payload is copied only for those who ask.</summary>
     public Action<Host, Delivery, byte[]>? MessageDelivered { get; set; }
@@ -262,18 +262,18 @@ public sealed partial class World
 
     /// <summary>A node of the same configuration under another key, for an intruder.</summary>
     internal MembershipNode BuildForeign(NodeId id) =>
-        new(new NodeStart(
+        new(new NodeStartOptions(
             LinkOptions(id, Nodes, _options.LinkDown, [new ClusterKey(1, true, [.. ForeignSecret])]), TotemOptions(id, Nodes, FileOf(id)), FileOf(id), null, new CpgOptions { Self = id },
-            new BootId(_random.NextUInt64(), _random.NextUInt64()), 0, 0, 1), _ciphers);
+            new IncarnationId(_random.NextUInt64(), _random.NextUInt64()), 0, 0, 1), _ciphers);
 
-    private NodeStart Start(Host host, ulong ringSequence)
+    private NodeStartOptions Start(Host host, ulong ringSequence)
     {
-        var (record, rules) = (host.QuorumOnDisk, host.QuorumOnDisk?.Terms.Electorate?.Rules ?? host.File);
-        host.Table = new NodeTable((record?.Pending ?? []).Select(terms => terms.Electorate!.Rules).Append(rules).Append(host.File).SelectMany(each => each.Voters).Select(voter => voter.Node).Distinct());
-        return new NodeStart(
-            LinkOptions(host.Id, host.Table, rules.LinkDown, host.Keys), TotemOptions(host.Id, host.Table, rules), host.File with { Self = host.Id, KnowsRules = host.KnowsRules }, record, new CpgOptions { Self = host.Id }, host.Boot, ringSequence,
+        var (record, rules) = (host.QuorumOnDisk, host.QuorumOnDisk?.Voting.VoterSet?.Options ?? host.File);
+        host.Table = new NodeTable((record?.Pending ?? []).Select(terms => terms.VoterSet!.Options).Append(rules).Append(host.File).SelectMany(each => each.Voters).Select(voter => voter.Node).Distinct());
+        return new NodeStartOptions(
+            LinkOptions(host.Id, host.Table, rules.LinkDown, host.Keys), TotemOptions(host.Id, host.Table, rules), host.File with { Self = host.Id, SupportedProtocolVersion = host.KnowsRules }, record, new CpgOptions { Self = host.Id }, host.Boot, ringSequence,
             ringSequence, (int)(_random.NextUInt64() >> 33))
-        { Resources = _options.Resources, PieceBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.BeginDecisions() };   // so that the simulated tables have several
+        { Resources = _options.Resources, SnapshotChunkBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.BeginDecisions() };   // so that the simulated tables have several
     }
 
     /// <summary>What the file of each machine says at first.</summary>
@@ -333,28 +333,28 @@ public sealed partial class World
         Schedule(Now + Network.Options.Hop, DueKind.Hint, sender.Position, sender.Generation, ((long)dead.Position << 8) | (byte)LinkHint.PortUnreachable, null);
     }
 
-    internal void OnFact(Host host, NodeFact fact)
+    internal void OnFact(Host host, NodeLogEvent fact)
     {
-        if (fact is NodeFact.Ring { Fact: TotemFact.Consensus consensus }) _proposed[consensus.Ring] = host.Table.Nodes(consensus.Members);
-        if (fact is NodeFact.Ring { Fact: TotemFact.Recovering recovering } && _proposed.TryGetValue(recovering.Ring, out var members))
-            History.Recovering(host.Incarnation, recovering.Old, members);
-        if (fact is NodeFact.Ring { Fact: TotemFact.Committing committing } && committing.Members != committing.Proposal)
-            throw new PromiseBrokenException("D7", $"node {host.Id}: {Describe.Of(committing, host.Table)}");
+        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Consensus consensus }) _proposed[consensus.Ring] = host.Table.Nodes(consensus.Members);
+        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Recovering recovering } && _proposed.TryGetValue(recovering.Ring, out var members))
+            History.Recovering(host.Incarnation, recovering.OldRing, members);
+        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Committing committing } && committing.Members != committing.Proposal)
+            throw new PromiseBrokenException("D7", $"node {host.Id}: {Describe.Format(committing, host.Table)}");
         FactReported?.Invoke(host, fact);
-        if (TraceSink is not null) Trace(host, Describe.Of(fact, host.Table));
+        if (TraceSink is not null) Trace(host, Describe.Format(fact, host.Table));
     }
 
     internal void OnDelivered(Host host, in Delivery delivery, ReadOnlySpan<byte> payload)
     {
         Heard?.Invoke(host, delivery);
         MessageDelivered?.Invoke(host, delivery, payload.ToArray());
-        if (TraceSink is not null) Trace(host, Describe.Of(delivery, payload.Length));
+        if (TraceSink is not null) Trace(host, Describe.Format(delivery, payload.Length));
     }
 
     internal void OnInstalled(Host host, View view)
     {
         ViewInstalled?.Invoke(host, view);
-        if (TraceSink is not null) Trace(host, Describe.Of(view));
+        if (TraceSink is not null) Trace(host, Describe.Format(view));
     }
 
     internal void Trace(Host host, string text)

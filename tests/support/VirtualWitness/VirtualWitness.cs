@@ -5,7 +5,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
-using WitnessAnswer = Membership.Quorum.WitnessAnswer;
+using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Virtual.Witness;
 
@@ -70,7 +70,7 @@ public sealed class VirtualWitness
     private void Tick(Seat seat)
     {
         if (_world.Now >= seat.HangsUntil) Work(seat);
-        _world.At(_world.Now + (long)WitnessClient.TickPace.TotalNanoseconds, () => Tick(seat));
+        _world.At(_world.Now + (long)WitnessClient.TickInterval.TotalNanoseconds, () => Tick(seat));
     }
 
     private void Work(Seat seat)
@@ -84,9 +84,9 @@ public sealed class VirtualWitness
         }
         if (seat.Generation != host.Generation) seat.Start(host.Generation);
         var lease = seat.Lease!; // it was started
-        if (host.View is { } view && lease.Observe(new Observation(view, seat.WasQuorate, node.Quorum) { Era = host.Era, Terms = TermsOf(host) })) seat.HasTold = false;
+        if (host.View is { } view && lease.Observe(new ViewObservation(view, seat.WasQuorate, node.Quorum) { Era = host.Era, VotingNumber = TermsOf(host) })) seat.HasTold = false;
         seat.WasQuorate = node.Quorum.IsQuorate;
-        lease.Expire(Now + WitnessClient.TickPace);
+        lease.Expire(Now + WitnessClient.TickInterval);
         if (seat.Session is not null && lease.IsSilent(Now)) DropSession(seat);
         if (seat.Session is null && seat.CanReach) Connect(seat, lease);
         if (seat.Session is { } session && lease.NextReport(Now) is { } report) Send(seat, () => OnReport(seat, session, report));
@@ -94,22 +94,22 @@ public sealed class VirtualWitness
     }
 
     /// <summary>Newest number of terms on the disk of a machine.</summary>
-    private static ulong TermsOf(Host host) => host.QuorumOnDisk is { } record ? record.Pending.Aggregate(record.Terms.Counter, (newest, pending) => Math.Max(newest, pending.Counter)) : 0;
+    private static ulong TermsOf(Host host) => host.QuorumOnDisk is { } record ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number)) : 0;
 
     private void Tell(Seat seat, WitnessLease lease)
     {
         TellBelief(seat, lease);
-        if (lease.Terms == 0 || seat.ToldTerms == (lease.Ring, lease.Terms)) return;
-        seat.ToldTerms = (lease.Ring, lease.Terms);   // quorum forgets them with the view
-        seat.Host.TellWitnessTerms(lease.Terms);
+        if (lease.VotingNumber == 0 || seat.ToldTerms == (lease.Ring, lease.VotingNumber)) return;
+        seat.ToldTerms = (lease.Ring, lease.VotingNumber);   // quorum forgets them with the view
+        seat.Host.TellWitnessTerms(lease.VotingNumber);
     }
 
     /// <summary>Also after each renewal: the node ends a grant by itself, by its own clock.</summary>
     private void TellBelief(Seat seat, WitnessLease lease)
     {
-        if (seat.HasTold && seat.Told == (lease.Belief, lease.Until)) return;
-        (seat.HasTold, seat.Told) = (true, (lease.Belief, lease.Until));
-        seat.Host.TellWitness(lease.Belief is { IsGranted: true } granted ? granted with { Until = seat.Host.Local + (lease.Until - Now) } : lease.Belief);
+        if (seat.HasTold && seat.Told == (lease.CurrentResponse, lease.ExpiresAt)) return;
+        (seat.HasTold, seat.Told) = (true, (lease.CurrentResponse, lease.ExpiresAt));
+        seat.Host.TellWitness(lease.CurrentResponse is { IsGranted: true } granted ? granted with { Until = seat.Host.Local + (lease.ExpiresAt - Now) } : lease.CurrentResponse);
     }
 
     private void Connect(Seat seat, WitnessLease lease)
@@ -117,7 +117,7 @@ public sealed class VirtualWitness
         var session = ++_sessions;
         var hello = seat.Hello!; // it was started
         seat.Session = session;
-        lease.Begin(Now);
+        lease.BeginSession(Now);
         Send(seat, () => _rule.Connect(Now, session, hello));
     }
 
@@ -125,7 +125,7 @@ public sealed class VirtualWitness
     {
         if (seat.Session is not { } session) return;
         seat.Session = null;
-        seat.Lease?.End();
+        seat.Lease?.EndSession();
         _world.At(_world.Now + Hop, () => _rule.Disconnect(session));
     }
 
@@ -138,7 +138,7 @@ public sealed class VirtualWitness
 
     private void OnReport(Seat seat, ulong session, WitnessReport report)
     {
-        if (WitnessCodec.Read(report, seat.Hello!, out _) is { } read && _rule.Report(Now, session, report.Number, read, report.GrantEpoch) is not null) _rule.Disconnect(session); // it was started
+        if (WitnessCodec.FromProto(report, seat.Hello!, out _) is { } read && _rule.Report(Now, session, report.Number, read, report.GrantEpoch) is not null) _rule.Disconnect(session); // it was started
         Evaluate();
     }
 
@@ -149,7 +149,7 @@ public sealed class VirtualWitness
         foreach (var answer in answers)
         {
             if (Array.Find(_seats, seat => seat.Session == answer.Session) is not { } seat) continue;
-            var wire = WitnessCodec.Write(answer);
+            var wire = WitnessCodec.ToProto(answer);
             Send(seat, () => Hear(seat, answer.Session, wire));
         }
         if (_rule.NextDeadline is var next && next != Instant.Never) _world.At(_world.Now + Math.Max(Hop, (next - Now).Ticks * 100), () => { if (_rule.NextDeadline <= Now) Evaluate(); });
@@ -164,7 +164,7 @@ public sealed class VirtualWitness
             return;
         }
 
-        lease.OnAnswer(Now, answer);
+        lease.OnResponse(Now, answer);
         Tell(seat, lease);
     }
 
@@ -199,7 +199,7 @@ public sealed class VirtualWitness
         public void Start(int generation)
         {
             Generation = generation;
-            Hello = new SessionHello(Host.Id, Host.Boot.Short, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.Lease, SettleTime) { SaysTerms = true };
+            Hello = new SessionHello(Host.Id, Host.Boot.Short, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.Lease, SettleTime) { ReportsVotingNumber = true };
             Lease = new WitnessLease(Hello, voters);
             (Session, WasQuorate, HasTold, Told, ToldTerms) = (null, false, false, default, default);
         }

@@ -32,7 +32,7 @@ internal sealed class FileWatchdog : IWatchdog
 
     public WatchdogTraits Traits { get; }
 
-    public TimeSpan? Time => TimeSpan.FromSeconds(File.ReadLines(_path).LastOrDefault(static line => line.StartsWith("time ", StringComparison.Ordinal)) is { } line ? int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture) : LongTime);
+    public TimeSpan? Timeout => TimeSpan.FromSeconds(File.ReadLines(_path).LastOrDefault(static line => line.StartsWith("time ", StringComparison.Ordinal)) is { } line ? int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture) : LongTime);
 
     public TimeSpan Pretimeout =>
         TimeSpan.FromSeconds(_words.Contains("fixed-pretimeout")
@@ -40,7 +40,7 @@ internal sealed class FileWatchdog : IWatchdog
 
     public void DisablePretimeout() => Write("no-pretimeout");
 
-    public bool Ask(TimeSpan time) => time.TotalSeconds >= _least && Write(string.Create(CultureInfo.InvariantCulture, $"time {time.TotalSeconds}"));
+    public bool TrySetTimeout(TimeSpan timeout) => timeout.TotalSeconds >= _least && Write(string.Create(CultureInfo.InvariantCulture, $"time {timeout.TotalSeconds}"));
 
     public bool Feed() => Write(string.Create(CultureInfo.InvariantCulture, $"fed {LeasePage.Now}"));
 

@@ -5,7 +5,7 @@ using Membership.Keeper.Watchdog;
 namespace Membership.WatchedKeeper;
 
 /// <summary>Watchdogs that reset nothing. Each is a file: its first line says what the driver is like (see <see cref="FileWatchdog"/>), and what is done to it is written below.</summary>
-internal sealed partial class FileWatchdogs : IWatchdogs
+internal sealed partial class FileWatchdogs : IWatchdogProvider
 {
     private const int Append = 0x400;
     private const int LockAtOnce = 37;   // F_OFD_SETLK: of the open file, whoever has it

@@ -71,13 +71,13 @@ public sealed class LawTests
         Span<byte> room = stackalloc byte[GroupWire.VarintBytesMax];
         var bytes = room[..GroupWire.WriteVarint(room, value)];
         var reader = new GroupMessageReader(bytes);
-        if (reader.Varint() != value || reader.HasFailed || !reader.IsAtEnd) return false;
+        if (reader.ReadVarint() != value || reader.HasFailed || !reader.IsAtEnd) return false;
 
         // The same number with a zero behind it is no number.
         byte[] longer = [.. bytes, 0];
         longer[^2] |= 0x80;
         var refused = new GroupMessageReader(longer);
-        return bytes.Length == GroupWire.VarintBytesMax || (refused.Varint() == 0 && refused.HasFailed);
+        return bytes.Length == GroupWire.VarintBytesMax || (refused.ReadVarint() == 0 && refused.HasFailed);
     });
 
     [Fact]
@@ -85,12 +85,12 @@ public sealed class LawTests
         from a in Numbers from b in Numbers from c in Numbers from flag in Gen.Elements(true, false) from kind in Gen.Choose(1, 3) select (a, b, c, flag, kind), drawn =>
     {
         Span<byte> bytes = stackalloc byte[HandshakeBody.Bytes];
-        var report = new Report((uint)drawn.a, drawn.flag, (byte)drawn.b, new NodeSet(drawn.c), (uint)drawn.b, (uint)drawn.c, (uint)drawn.a);
+        var report = new ConnectivityReport((uint)drawn.a, drawn.flag, (byte)drawn.b, new NodeSet(drawn.c), (uint)drawn.b, (uint)drawn.c, (uint)drawn.a);
         report.Write(bytes);
-        if (Report.Read(bytes) != report) return false;
+        if (ConnectivityReport.Read(bytes) != report) return false;
         var handshake = new HandshakeBody(
             (HandshakeKind)drawn.kind, new Membership.Links.BodyTarget(new NodeId((ushort)drawn.a), drawn.b, new LinkId((byte)drawn.c)), (byte)drawn.a, (byte)drawn.b,
-            drawn.flag ? SealAlgorithm.AesGcm : SealAlgorithm.ChaCha20Poly1305, new BootId(drawn.a, drawn.b), drawn.c, new ChallengeBits(drawn.a, drawn.c), new ChallengeBits(drawn.b, drawn.a));
+            drawn.flag ? SealAlgorithm.AesGcm : SealAlgorithm.ChaCha20Poly1305, new IncarnationId(drawn.a, drawn.b), drawn.c, new ChallengeBits(drawn.a, drawn.c), new ChallengeBits(drawn.b, drawn.a));
         handshake.Write(bytes, "0.1.0"u8);
         return HandshakeBody.TryRead(bytes, out var read) && read == handshake && !HandshakeBody.TryRead(bytes[1..], out _);
     });
@@ -120,7 +120,7 @@ public sealed class LawTests
     public void Durations_and_sizes_read_as_they_were_written() => Check(ArbMap.Default.GeneratorFor<long>().Select(Math.Abs).Where(value => value >= 0), value =>
     {
         var duration = TimeSpan.FromTicks(value / 10 * 10); // the smallest unit is a microsecond
-        return Units.TryDuration(Units.Text(duration), out var time) && time == duration && Units.TrySize(Units.Text(value), out var size) && size == value;
+        return Units.TryParseDuration(Units.Format(duration), out var time) && time == duration && Units.TryParseSize(Units.Format(value), out var size) && size == value;
     });
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class LawTests
         select Written(JoinMessage.BytesMax, buffer =>
         {
             var message = new JoinMessage(RingExamples.Table) { Epoch = (uint)epoch, Ring = ring, RingSequenceMax = other, Proposal = new NodeSet((ulong)proposal) };
-            foreach (var position in new NodeSet((ulong)rows)) message.SetRow(position, new HearingRow(other, (uint)epoch, new NodeSet(other & 7)));
+            foreach (var position in new NodeSet((ulong)rows)) message.SetRow(position, new ConnectivityRow(other, (uint)epoch, new NodeSet(other & 7)));
             return message.Write(buffer);
         });
 
@@ -217,16 +217,16 @@ public sealed class LawTests
         from terms in TermsOf(Gen.Choose(0, 100).Select(number => (ulong)number))
         from pending in TermsOf(Gen.Choose(101, 5000).Select(number => (ulong)number)).ArrayOf(4)
         from highest in Gen.Choose(0, int.MaxValue)
-        select new QuorumRecord(epoch, members, terms, [.. pending.DistinctBy(each => each.Counter).OrderBy(each => each.Counter)], (ulong)highest);
+        select new QuorumRecord(epoch, members, terms, [.. pending.DistinctBy(each => each.Number).OrderBy(each => each.Number)], (ulong)highest);
 
-    private static Gen<QuorumTerms> TermsOf(Gen<ulong> numbers) =>
+    private static Gen<VotingConfiguration> TermsOf(Gen<ulong> numbers) =>
         from number in numbers
         from voters in NodesOf()
         from votes in Gen.Choose(0, 1 << 20)
         from absent in NodesOf()
         from expected in Gen.Choose(0, 1 << 20)
         from last in NodesOf()
-        select new QuorumTerms(number, [.. voters.Select(node => new Voter(node, (ulong)votes))], absent, (ulong)expected, last);
+        select new VotingConfiguration(number, [.. voters.Select(node => new Voter(node, (ulong)votes))], absent, (ulong)expected, last);
 
     private static Gen<NodeId[]> NodesOf() =>
         from count in Gen.Choose(0, 8) from nodes in Gen.Choose(1, ushort.MaxValue).ArrayOf(count) select nodes.Distinct().Order().Select(node => new NodeId((ushort)node)).ToArray();

@@ -18,7 +18,7 @@ internal sealed class Availability(World world, Swarm swarm, ulong seed)
     private readonly KeeperHabits _habits = swarm.World.Keepers!;   // not null: it is asked for runs with keepers only
 
     /// <summary>Until nobody outside a view holds anything, by the slowest clock.</summary>
-    private long ClearTime => (long)(ReplicationOptions.LeaseOf(swarm.World.LinkDown).TotalNanoseconds * 1.2 * 1.1);
+    private long ClearTime => (long)(ReplicationOptions.LeaseDurationFor(swarm.World.LinkDown).TotalNanoseconds * 1.2 * 1.1);
 
     /// <summary>Until a witness gives its votes to who is left, where others may still believe that they have them, or where it has forgotten to whom it gave them.</summary>
     private long VotesTime => swarm.Pair == PairKind.WithWitness ? 10 * Second : 0;
@@ -70,7 +70,7 @@ internal sealed class Availability(World world, Swarm swarm, ulong seed)
     /// <summary>So long after the view is clear its devices or its watchdog have said that a lost machine is off; null: they say nothing of it.</summary>
     private long? CertainAfter(Host lost, MembershipNode asked)
     {
-        if (swarm.World.Power is not { } power || asked.Quorum.RulesNumber < 2) return null;
+        if (swarm.World.Power is not { } power || asked.Quorum.ProtocolVersion < 2) return null;
         var shots = asked.Resources.Machines.FirstOrDefault(machine => machine.Node == lost.Id)?.Shots.Count ?? 0;
         if (lost.PowerStatus == PowerAnswer.Off || (lost.PowerStatus == PowerAnswer.On && shots < MachineState.ShotsMax))
             return (world.Hosts.Count * 6 * Second) + (long)((4 * power.OffWithin) + (3 * power.Delay)).TotalNanoseconds;

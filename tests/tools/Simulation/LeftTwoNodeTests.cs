@@ -28,13 +28,13 @@ public sealed class LeftTwoNodeTests
         world.RunTo(17 * Second);
         world.Hosts[0].ReadFile(three with { Self = new(1) });
         world.RunTo(30 * Second);
-        Assert.Equal(3, world.Hosts[0].Node!.Configuration.InForce.Rules.Voters.Count);
-        Assert.All(world.Hosts, static host => Assert.Equal((true, false), (host.Node!.Quorum.IsQuorate, host.Node.Locks.IsClear)));
+        Assert.Equal(3, world.Hosts[0].Node!.Configuration.Active.Options.Voters.Count);
+        Assert.All(world.Hosts, static host => Assert.Equal((true, false), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
 
         CutNode2(world, -1);
         world.Hosts[1].ReadFile(three with { Self = new(2) });
         world.RunTo(40 * Second);
-        Assert.All(world.Hosts, static host => Assert.Equal((true, true), (host.Node!.Quorum.IsQuorate, host.Node.Locks.IsClear)));
+        Assert.All(world.Hosts, static host => Assert.Equal((true, true), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
     }
 
     private static void CutNode2(World world, int change)

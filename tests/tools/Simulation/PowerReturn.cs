@@ -45,5 +45,5 @@ internal sealed class PowerReturn(World world)
         foreach (var host in world.Hosts.Where(host => world.WasUnwanted(host.Id))) actor.Operate(new Operation.SwitchPower(host.Id, true));
     }
 
-    private static bool CanAct(Host host) => host.Node is { Quorum: { IsQuorate: true, RulesNumber: >= 2 }, Resources.IsPrimary: true };
+    private static bool CanAct(Host host) => host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
 }

@@ -195,7 +195,7 @@ public static class Simulator
         world.RunTo(world.Now + (2 * Second));
         EndLocks(world);
         var check = 0;
-        world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Lines.Any() is not true));   // one after the other gets what it waited for, and gives it back
+        world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // one after the other gets what it waited for, and gives it back
         var isLast = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // who lost a member of its view waits for so long
         world.RunTo(isLast);
         return isLast;
@@ -206,7 +206,7 @@ public static class Simulator
     {
         if (world.History.Violations.Count > 0) return;
         var network = world.Network.Options;
-        var (began, place) = (world.Now, sender.Node?.Replication.Place);
+        var (began, place) = (world.Now, sender.Node?.Replication.Position);
         var limit = began + (2 * (world.Hosts.Count + 1) * (network.Hop + network.Jitter)) + HoldAnswerMax;
         var missing = world.Hosts.Select(host => host.Id).ToHashSet();
         world.MessageDelivered = (host, delivery, _) => missing.Remove(host.Id); // idle: there is no other message
@@ -214,7 +214,7 @@ public static class Simulator
         world.RunTo(limit, () => missing.Count == 0);
         world.MessageDelivered = null;
         if (missing.Count == 0 || world.History.Violations.Count > 0) return;
-        if (sender.Node!.Replication.Place != place)   // not null: it sends
+        if (sender.Node!.Replication.Position != place)   // not null: it sends
         {
             SendIntoIdleRing(world, runner, sender);   // it was not idle: a node had something to say of resources
             return;

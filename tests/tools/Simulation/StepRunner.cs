@@ -185,9 +185,9 @@ internal sealed class StepRunner
             return;
         }
 
-        var newest = _world.Hosts.Select(static each => each.QuorumOnDisk?.Terms).MaxBy(static terms => terms?.Counter ?? 0);
-        var present = newest?.Electorate?.Rules;
-        var isLost = present is not null && IsNamed(host) && _world.Hosts.Any(other => other != host && IsNamed(other) && other.QuorumOnDisk?.Terms.Counter == newest!.Counter);   // not null: it has rules
+        var newest = _world.Hosts.Select(static each => each.QuorumOnDisk?.Voting).MaxBy(static terms => terms?.Number ?? 0);
+        var present = newest?.VoterSet?.Options;
+        var isLost = present is not null && IsNamed(host) && _world.Hosts.Any(other => other != host && IsNamed(other) && other.QuorumOnDisk?.Voting.Number == newest!.Number);   // not null: it has rules
         if (isLost) host.CopyFile(present!);   // as just asked
         host.Start(hasDisk: !isLost);
 
@@ -247,7 +247,7 @@ internal sealed class StepRunner
     private void WaitForCopy(int index, Step step)
     {
         if (_isOver || !_active[index]) return;
-        if (!_world.Hosts.Any(static host => host.Node is { LocksAreBehind: true }))
+        if (!_world.Hosts.Any(static host => host.Node is { IsReceivingLockSnapshot: true }))
         {
             _world.At(_world.Now + LookEvery, () => WaitForCopy(index, step));
             return;

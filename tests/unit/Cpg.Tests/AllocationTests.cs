@@ -81,7 +81,7 @@ public sealed class AllocationTests
 
         public ReadOnlySpan<byte> Last => _last.AsSpan(0, _length);
 
-        public Delivery Place() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Boot, _counter, DeliveryLevel.Agreed, 2);
+        public Delivery Place() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Incarnation, _counter, DeliveryLevel.Agreed, 2);
 
         /// <summary>Delivers the control messages so far.</summary>
         public void Order(CpgNode core)

@@ -56,7 +56,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var member = new ViewMember(new Links.NodeId(1), 1);
         var ring = new RingId(member.Node, 1, 1);
         var view = new View(ViewId.Regular(ring), [member], null, [member], []);
-        var delivery = new Delivery(ring, new Seq(1), 0, member.Node, member.Boot, 1, DeliveryLevel.Agreed, 2);
+        var delivery = new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2);
         var worst = 0.0;
         for (var round = 0; round < 20_000; round++)
         {
@@ -82,7 +82,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             {
                 if (lists.IsComplete) break;
                 var before = GC.GetAllocatedBytesForCurrentThread();
-                lists.Take(delivery, message);
+                lists.AddPart(delivery, message);
                 bytes.Add(GC.GetAllocatedBytesForCurrentThread() - before);
             }
 
@@ -100,7 +100,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, 0, ring);
 
-        Assert.Equal(GroupError.Malformed, lists.Take(new Delivery(ring, new Seq(1), 0, member.Node, member.Boot, 1, DeliveryLevel.Agreed, 2), message.AsSpan(0, length)));
+        Assert.Equal(GroupError.Malformed, lists.AddPart(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), message.AsSpan(0, length)));
         Assert.True(lists.IsComplete);
         Assert.Empty(lists.All[0].List.Parts);
     }

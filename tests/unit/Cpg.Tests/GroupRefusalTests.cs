@@ -11,7 +11,7 @@ public class GroupRefusalTests
         var refusals = Enum.GetValues<GroupStatus>().Except([GroupStatus.Accepted, GroupStatus.QueueFull]).ToList();   // a full queue is waited for
 
         Assert.Equal(
-            ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"], refusals.Select(GroupRefusal.Word));
-        Assert.All(refusals, status => Assert.EndsWith(".", GroupRefusal.Sentence(status), StringComparison.Ordinal));
+            ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"], refusals.Select(GroupRejection.ErrorCode));
+        Assert.All(refusals, status => Assert.EndsWith(".", GroupRejection.Message(status), StringComparison.Ordinal));
     }
 }

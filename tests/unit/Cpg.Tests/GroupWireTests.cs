@@ -24,7 +24,7 @@ public sealed class GroupWireTests
 
         Assert.Equal(expected, length);
         var reader = new GroupMessageReader(header[1..length]);
-        Assert.Equal(slot, reader.Varint());
+        Assert.Equal(slot, reader.ReadVarint());
         Assert.True(reader.IsAtEnd && !reader.HasFailed);
     }
 
@@ -38,7 +38,7 @@ public sealed class GroupWireTests
     public void A_number_that_is_cut_too_long_or_not_in_its_shortest_form_is_refused(byte[] bytes)
     {
         var reader = new GroupMessageReader(bytes);
-        reader.Varint();
+        reader.ReadVarint();
 
         Assert.True(reader.HasFailed);
         Assert.True(reader.IsAtEnd);
@@ -72,11 +72,11 @@ public sealed class GroupWireTests
         foreach (var part in effects.Submitted)
         {
             var header = new GroupMessageReader(part.AsSpan(1));
-            Assert.Equal(part == effects.Submitted[^1], header.Byte() == GroupWire.LastPart);
-            Assert.Equal((uint)effects.Submitted.IndexOf(part), header.Varint());
-            Assert.Equal(new RingId(new NodeId(1), 5, 7), header.Ring());
-            Assert.True(list.TryAdd(header.Rest));
-            var reader = new JoinListReader(header.Rest);
+            Assert.Equal(part == effects.Submitted[^1], header.ReadByte() == GroupWire.LastPart);
+            Assert.Equal((uint)effects.Submitted.IndexOf(part), header.ReadVarint());
+            Assert.Equal(new RingId(new NodeId(1), 5, 7), header.ReadRingId());
+            Assert.True(list.TryAdd(header.Remaining));
+            var reader = new JoinListReader(header.Remaining);
             while (reader.TryNext(out var entry)) read.Add((System.Text.Encoding.UTF8.GetString(reader.Name), entry));
             Assert.False(reader.HasFailed);
         }

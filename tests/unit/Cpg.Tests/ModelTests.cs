@@ -60,9 +60,9 @@ public sealed class ModelTests(ITestOutputHelper output)
         var counters = channel.Nodes.Select(node => node.Core.Counters).ToList();
         foreach (var error in Enum.GetValues<GroupError>().Except([GroupError.StaleJoinList, GroupError.NotSynchronised]))
             Assert.True(counters.TrueForAll(one => one.Dropped(error) == 0), $"seed {seed}: {error}");
-        Assert.True(counters.TrueForAll(one => one.Ghosts == 0), $"seed {seed}: ghosts");
+        Assert.True(counters.TrueForAll(one => one.UnconfirmedMemberships == 0), $"seed {seed}: ghosts");
         return new Tally(
-            channel.History.GroupDeliveries, channel.History.GroupChanges, counters.Sum(one => one.Synchronisations), counters.Sum(one => one.SynchronisationsCut),
+            channel.History.GroupDeliveries, channel.History.GroupChanges, counters.Sum(one => one.Synchronisations), counters.Sum(one => one.SynchronisationsAborted),
             counters.Sum(one => one.Dropped(GroupError.NotSynchronised)), counters.Sum(one => one.Dropped(GroupError.StaleJoinList)));
     }
 

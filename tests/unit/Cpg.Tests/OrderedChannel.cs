@@ -52,7 +52,7 @@ internal sealed class OrderedChannel
     public void FormPartly(int[] component, int[] installing)
     {
         var nodes = component.Order().Select(position => Nodes[position]).ToList();
-        var ring = new Ring(new RingId(nodes[0].Name.Node, ++_ringSequence, nodes[0].Name.Boot), [.. nodes.Select(node => node.Name)]);
+        var ring = new Ring(new RingId(nodes[0].Name.Node, ++_ringSequence, nodes[0].Name.Incarnation), [.. nodes.Select(node => node.Name)]);
         foreach (var companions in nodes.GroupBy(node => node.Ring).ToList())
         {
             var old = companions.Key;
@@ -190,7 +190,7 @@ internal sealed class ChannelNode : ICpgEffects
     public bool OrderNext()
     {
         if (Ring is not { } ring || !_queue.TryDequeue(out var next)) return false;
-        ring.Log.Add((new Delivery(ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, Name.Node, Name.Boot, next.Counter, next.Level, 2), next.Payload));
+        ring.Log.Add((new Delivery(ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, Name.Node, Name.Incarnation, next.Counter, next.Level, 2), next.Payload));
         return true;
     }
 

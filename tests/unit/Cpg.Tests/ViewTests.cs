@@ -126,7 +126,7 @@ public sealed class ViewTests
         Assert.Equal("view (1 2)", channel.Nodes[0].Log[^1]);
         Assert.False(channel.Nodes[0].Core.IsSynchronising);
         Assert.Equal(["a: ProcessDown +() -(2.1) = ()", "a: NodeUp +(1.1) -() = (1.1)"], channel.Nodes[1].Log[^2..]);
-        Assert.Equal(1, channel.Nodes[1].Core.Counters.Ghosts);
+        Assert.Equal(1, channel.Nodes[1].Core.Counters.UnconfirmedMemberships);
         Assert.Equal(GroupStatus.NotJoined, channel.Nodes[1].Send(1, "x"u8).Status);
     }
 
@@ -155,7 +155,7 @@ public sealed class ViewTests
         {
         }
 
-        for (var sent = 0; sent < CpgOptions.WaitingBytesMax; sent += 1 << 20)
+        for (var sent = 0; sent < CpgOptions.BufferedBytesMax; sent += 1 << 20)
         {
             Assert.Equal(GroupStatus.Accepted, node.Send(1, new byte[1 << 20]).Status);
             node.OrderNext();
@@ -253,7 +253,7 @@ public sealed class ViewTests
     }
 
     private static Delivery Place(OrderedChannel channel, int sender) =>
-        new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].Name.Node, channel.Nodes[sender].Name.Boot, 0, DeliveryLevel.Agreed, 2); // formed above
+        new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].Name.Node, channel.Nodes[sender].Name.Incarnation, 0, DeliveryLevel.Agreed, 2); // formed above
 
     private static void Order(ChannelNode node, int count)
     {

@@ -22,8 +22,8 @@ public sealed class ClusterTests
             cluster.Order();
         }
 
-        var granted = n1.Heard.Where(static news => news.What == LockNewsKind.Granted).ToList();
-        Assert.Equal(Enumerable.Repeat(takings, 20), granted.Select(static news => news.Takings));
+        var granted = n1.Heard.Where(static news => news.Kind == LockEventKind.Granted).ToList();
+        Assert.Equal(Enumerable.Repeat(takings, 20), granted.Select(static news => news.AcquisitionsAllowed));
         Assert.All(granted.Zip(granted.Skip(1)), pair => Assert.True(pair.Second.Token >= pair.First.Token + takings));
         Assert.Equal(rules > 0 ? [4, 5, 6, 7] : [4], n1.Eras);
     }
@@ -49,7 +49,7 @@ public sealed class ClusterTests
             cluster.Order();
         }
 
-        Assert.Equal(21, n1.Heard.Count(static news => news.What == LockNewsKind.Granted));
+        Assert.Equal(21, n1.Heard.Count(static news => news.Kind == LockEventKind.Granted));
     }
 
     /// <summary>
@@ -87,9 +87,9 @@ public sealed class ClusterTests
         if (isBack) n1.Input(() => n1.Locks.Release(first, 1, n1));
         while (cluster.HasOperations) cluster.OrderOne();
         cluster.Confirm(n1, n2, n3);
-        Assert.True(n1.Tables.IsBehind);
-        Assert.Equal(isBack, n3.Heard.Exists(news => news is { Request: 1, What: LockNewsKind.Granted } && news.Session.Number == waiting));
-        var holdsUntil = n3.Tables.HoldsUntil;
+        Assert.True(n1.Tables.IsReceivingSnapshot);
+        Assert.Equal(isBack, n3.Heard.Exists(news => news is { Request: 1, Kind: LockEventKind.Granted } && news.Session.Number == waiting));
+        var holdsUntil = n3.Tables.LeaseExpiresAt;
         cluster.Lose();
 
         cluster.At(14.6);
@@ -99,12 +99,12 @@ public sealed class ClusterTests
         n1.Ask(next);
         cluster.Order();
         Assert.True(cluster.Now < holdsUntil);
-        Assert.DoesNotContain(n1.Heard, news => news.Session.Number == next && news.What == LockNewsKind.Granted);
+        Assert.DoesNotContain(n1.Heard, news => news.Session.Number == next && news.Kind == LockEventKind.Granted);
 
         cluster.At(25);
         cluster.Tick(n1, again);
         cluster.Confirm(n1, again);
-        Assert.Contains(n1.Heard, news => news.Session.Number == next && news.What == LockNewsKind.Granted);
+        Assert.Contains(n1.Heard, news => news.Session.Number == next && news.Kind == LockEventKind.Granted);
     }
 
     /// <summary>
@@ -151,13 +151,13 @@ public sealed class ClusterTests
         }
 
         cluster.Order();
-        Assert.True(cluster.Now < n2.Tables.HoldsUntil);
-        Assert.DoesNotContain(n1.Heard.Concat(n3.Heard), static news => news.What == LockNewsKind.Granted);
+        Assert.True(cluster.Now < n2.Tables.LeaseExpiresAt);
+        Assert.DoesNotContain(n1.Heard.Concat(n3.Heard), static news => news.Kind == LockEventKind.Granted);
 
         cluster.At(18);
         cluster.Confirm(n1, n3, n4, n5);
         cluster.Tick(n1, n3, n4, n5);
-        Assert.Equal(keeps is null, n1.Heard.Exists(static news => news.What == LockNewsKind.Granted));   // else node 3 has it until its program's time is over
+        Assert.Equal(keeps is null, n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted));   // else node 3 has it until its program's time is over
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class ClusterTests
         cluster.Form(n1, n2);
         void Ask(LockCluster.Member node, uint session, ulong request, string name, ulong firstOfWork)
         {
-            node.Input(() => node.Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, LockMode.Exclusive, Waits: true, FirstOfWork: firstOfWork)], node));
+            node.Input(() => node.Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork)], node));
             cluster.Order();
         }
 
@@ -177,13 +177,13 @@ public sealed class ClusterTests
         Ask(n2, other, 1, "a", firstOfWork: 0);
         Ask(n2, other, 2, "b", firstOfWork: 1);
         Ask(n1, one, 1, "a", firstOfWork: 0);
-        Assert.DoesNotContain(n1.Heard.Concat(n2.Heard), static news => news.What == LockNewsKind.Deadlock);
+        Assert.DoesNotContain(n1.Heard.Concat(n2.Heard), static news => news.Kind == LockEventKind.Deadlock);
 
         cluster.Rules = 3;
         cluster.Install(8, true, n1, n2);
         cluster.Order();
 
-        Assert.Single(n1.Heard.Concat(n2.Heard), static news => news.What == LockNewsKind.Deadlock);
+        Assert.Single(n1.Heard.Concat(n2.Heard), static news => news.Kind == LockEventKind.Deadlock);
     }
 
     /// <summary>Node 3 runs the first version, and was away for a moment in which newer rules began. It takes each token for a new lease.</summary>
@@ -205,7 +205,7 @@ public sealed class ClusterTests
             cluster.At(second);
             cluster.Confirm(n1, n2);
             cluster.Tick(n1, n2);
-            return n1.Heard.Exists(static news => news.What == LockNewsKind.Granted);
+            return n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted);
         }
 
         cluster.Unaware = [n3.Id];
@@ -248,12 +248,12 @@ public sealed class ClusterTests
         cluster.Order();
         cluster.Confirm(n1, n2, n3);
         cluster.Order();   // n1 asks again as soon as it may have something
-        Assert.Equal([LockNewsKind.Granted, LockNewsKind.Wanted], n2.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Granted, LockEventKind.Wanted], n2.Heard.Select(static news => news.Kind));
         Assert.Empty(n1.Heard);
 
         n2.Input(() => n2.Locks.Release(holder, 1, n2));
         cluster.Order();
-        Assert.Equal([LockNewsKind.Granted], n1.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Granted], n1.Heard.Select(static news => news.Kind));
     }
 
     [Fact]
@@ -288,20 +288,20 @@ public sealed class ClusterTests
         cluster.Form(n1, n2);
         for (var request = 1UL; request <= count; request++)
         {
-            Assert.Equal(LockAnswer.Taken, n1.Ask(session, $"item {request}", request));
+            Assert.Equal(LockSubmitResult.Accepted, n1.Ask(session, $"item {request}", request));
             cluster.Order();
         }
 
-        Assert.Equal(count, n2.Locks.Lines.Count());
+        Assert.Equal(count, n2.Locks.Entries.Count());
         n1.Input(() =>
         {
             for (var request = 1UL; request <= count; request++) n1.Locks.Release(session, request, n1);
         });
         cluster.Order();
 
-        Assert.Empty(n2.Locks.Lines);
-        Assert.NotNull(n1.Locks.Extend(session, cluster.Now, n1.Tables.HoldsUntil, LockCluster.Lease));
-        Assert.Equal(LockAnswer.Taken, n1.Ask(session, "item 1", count + 1));
+        Assert.Empty(n2.Locks.Entries);
+        Assert.NotNull(n1.Locks.Extend(session, cluster.Now, n1.Tables.LeaseExpiresAt, LockCluster.Lease));
+        Assert.Equal(LockSubmitResult.Accepted, n1.Ask(session, "item 1", count + 1));
     }
 
     [Fact]
@@ -311,19 +311,19 @@ public sealed class ClusterTests
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var session = n2.Open();
         cluster.Form(n1, n2);
-        for (var first = 1; first <= 11_000; first += LockOperation.TogetherMax)
+        for (var first = 1; first <= 11_000; first += LockOperation.BatchLocksMax)
         {
-            var asked = Enumerable.Range(first, LockOperation.TogetherMax).Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true)).ToList();
+            var asked = Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true)).ToList();
             n2.Input(() => n2.Locks.Acquire(session, asked, n2));
             cluster.Order();
         }
 
-        Assert.Equal(11_000, n1.Locks.Lines.Count());
+        Assert.Equal(11_000, n1.Locks.Entries.Count());
         n2.Input(() => n2.Locks.Close(session, isLost: false, n2));
         cluster.OrderOne();
-        Assert.Equal(11_000, n1.Locks.Lines.Count());
+        Assert.Equal(11_000, n1.Locks.Entries.Count());
         cluster.Order();
-        Assert.Empty(n1.Locks.Lines);
-        Assert.Empty(n2.Locks.Lines);
+        Assert.Empty(n1.Locks.Entries);
+        Assert.Empty(n2.Locks.Entries);
     }
 }

@@ -15,7 +15,7 @@ public sealed class CopyTests
     public void Whoever_joined_decides_as_those_who_were_there_before(int seed, uint rules)
     {
         var (world, random, first, joined) = (new DrawnWorld(seed), new Random(seed), new DrawnWorld.Table(), new DrawnWorld.Table());
-        first.Locks = new LockTable { Rules = rules, AtOnceMax = 3, NamesInSweep = 1 };   // so that much is left to later steps, by rules from 1 on
+        first.Locks = new LockTable { ProtocolVersion = rules, LocksPerStepMax = 3, NamesPerSweep = 1 };   // so that much is left to later steps, by rules from 1 on
         var (onItsWay, sweeps, copies) = (new LockTable(), 0, 0);
         List<Action<DrawnWorld.ITable>> postponed = [];
         List<Decision> expected = [];
@@ -25,7 +25,7 @@ public sealed class CopyTests
             if (world.IsViewNext)
             {
                 (isBehind, onItsWay) = (true, NewLike(first.Locks));
-                first.Locks.BeginCopy();
+                first.Locks.BeginSnapshot();
                 postponed.Clear();
                 expected.Clear();
             }
@@ -57,9 +57,9 @@ public sealed class CopyTests
     {
         SessionId one = new(new NodeId(1), 10, 1), two = new(new NodeId(2), 20, 1), three = new(new NodeId(3), 30, 1);
         var (table, step) = (new LockTable(), 0UL);
-        void Begin(LockTable begun, ulong era) => begun.BeginView(new Place(era, 0), new[] { one, two, three }.Select(static one => KeyValuePair.Create(one.Node, one.Boot)), new HashSet<SessionId> { one, two, three }, new HashSet<SessionId>(), isClear: true, new HashSet<NodeId>());
+        void Begin(LockTable begun, ulong era) => begun.BeginView(new LogPosition(era, 0), new[] { one, two, three }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)), new HashSet<SessionId> { one, two, three }, new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
         void Ask(SessionId session, ulong request, string name, LockMode mode) =>
-            table.Apply(new Place(1, ++step), session.Node, new LockOperation.Acquire(session.Number, request, name, mode, Waits: true, Keeps: name == "kept" && request == 1, FirstOfWork: request > 1 ? 1UL : 0));
+            table.Apply(new LogPosition(1, ++step), session.Node, new LockOperation.Acquire(session.Number, request, name, mode, Waits: true, IsCached: name == "kept" && request == 1, FirstRequestOfWorkUnit: request > 1 ? 1UL : 0));
         Begin(table, 1);
         Ask(one, 1, "kept", LockMode.Exclusive);
         Ask(two, 1, "b", LockMode.ConcurrentWrite);
@@ -72,11 +72,11 @@ public sealed class CopyTests
         foreach (var each in (LockTable[])[table, joined])
         {
             Begin(each, 2);
-            each.News.Clear();
-            each.Apply(new Place(2, 1), one.Node, new LockOperation.Use(one.Number, 1));
+            each.Events.Clear();
+            each.Apply(new LogPosition(2, 1), one.Node, new LockOperation.Use(one.Number, 1));
         }
 
-        Assert.Equal([2UL], table.News.Where(static news => news.What == LockNewsKind.Deadlock).Select(static news => news.Request));
+        Assert.Equal([2UL], table.Events.Where(static news => news.Kind == LockEventKind.Deadlock).Select(static news => news.Request));
         Assert.Equal(Decisions(table), Decisions(joined));
         Assert.Equal(table.Digest, joined.Digest);
     }
@@ -84,21 +84,21 @@ public sealed class CopyTests
     /// <summary>All but what is said once more to those who have a lock, and the words.</summary>
     private static List<Decision> Decisions(LockTable table)
     {
-        var decisions = table.News.Where(static news => news.What != LockNewsKind.Wanted)
-            .Select(static news => new Decision(news.Session, news.Request, news.What, news.Mode, news.Token, System.Convert.ToHexString(news.Value ?? []), news.IsInDoubt)).ToList();
-        table.News.Clear();
+        var decisions = table.Events.Where(static news => news.Kind != LockEventKind.Wanted)
+            .Select(static news => new Decision(news.Session, news.Request, news.Kind, news.Mode, news.Token, System.Convert.ToHexString(news.Value ?? []), news.IsInDoubt)).ToList();
+        table.Events.Clear();
         return decisions;
     }
 
     private static void AssertGoTogether(IReadOnlyList<LockEntry> holders)
     {
-        foreach (var one in holders) Assert.All(holders, other => Assert.True(one == other || one.Slots > 1 || other.Slots > 1 || LockModes.GoTogether(one.Held!.Value, other.Held!.Value)));
+        foreach (var one in holders) Assert.All(holders, other => Assert.True(one == other || one.Slots > 1 || other.Slots > 1 || LockModes.AreCompatible(one.Held!.Value, other.Held!.Value)));
     }
 
     private static LockTable CopyOf(LockTable table)
     {
         var copy = NewLike(table);
-        table.BeginCopy();
+        table.BeginSnapshot();
         while (!Move(table, copy, 100))
         {
             // Nothing happens meanwhile.
@@ -107,18 +107,18 @@ public sealed class CopyTests
         return copy;
     }
 
-    private static LockTable NewLike(LockTable table) => new() { Rules = table.Rules, AtOnceMax = table.AtOnceMax, NamesInSweep = table.NamesInSweep };
+    private static LockTable NewLike(LockTable table) => new() { ProtocolVersion = table.ProtocolVersion, LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
 
     /// <summary>The next piece. True: it was the last one.</summary>
     private static bool Move(LockTable table, LockTable copy, int bytes)
     {
         var writer = new StateWriter();
-        var isLast = table.WritePiece(writer, bytes);
-        var reader = new StateReader(writer.ToArray()) { Rules = table.Rules };
-        copy.ReadPiece(ref reader);
+        var isLast = table.WriteChunk(writer, bytes);
+        var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
+        copy.ReadChunk(ref reader);
         Assert.True(reader.IsComplete);
         return isLast;
     }
 
-    private sealed record Decision(SessionId Session, ulong Request, LockNewsKind What, LockMode Mode, ulong Token, string Value, bool IsInDoubt);
+    private sealed record Decision(SessionId Session, ulong Request, LockEventKind What, LockMode Mode, ulong Token, string Value, bool IsInDoubt);
 }

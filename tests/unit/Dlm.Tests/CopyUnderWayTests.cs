@@ -18,31 +18,31 @@ public sealed class CopyUnderWayTests
     {
         LockTable table = new(), joined = new();
         Begin(table, 1);
-        foreach (var request in (ulong[])[1, 2, 3, 4]) table.Apply(new Place(1, request), Here.Node, new LockOperation.Acquire(Here.Number, request, $"item {request}", LockMode.Exclusive, Waits: true));
-        table.BeginCopy();
+        foreach (var request in (ulong[])[1, 2, 3, 4]) table.Apply(new LogPosition(1, request), Here.Node, new LockOperation.Acquire(Here.Number, request, $"item {request}", LockMode.Exclusive, Waits: true));
+        table.BeginSnapshot();
         Begin(table, 2);
         var isLast = Pass(table, joined);
         Assert.False(isLast);
 
-        table.Apply(new Place(2, 1), There.Node, change);
+        table.Apply(new LogPosition(2, 1), There.Node, change);
         while (!isLast) isLast = Pass(table, joined);
         Begin(joined, 2);
-        joined.Apply(new Place(2, 1), There.Node, change);
-        foreach (var each in (LockTable[])[table, joined]) each.Apply(new Place(2, 2), There.Node, new LockOperation.Resume(There.Number + 1, Here));
+        joined.Apply(new LogPosition(2, 1), There.Node, change);
+        foreach (var each in (LockTable[])[table, joined]) each.Apply(new LogPosition(2, 2), There.Node, new LockOperation.Resume(There.Number + 1, Here));
 
         Assert.Equal(4, joined.Count);
         Assert.Equal(table.Digest, joined.Digest);
     }
 
     private static void Begin(LockTable table, ulong era) =>
-        table.BeginView(new Place(era, 0), new[] { Here, There }.Select(static one => KeyValuePair.Create(one.Node, one.Boot)), new HashSet<SessionId> { Here, There }, new HashSet<SessionId>(), isClear: true, new HashSet<NodeId>());
+        table.BeginView(new LogPosition(era, 0), new[] { Here, There }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)), new HashSet<SessionId> { Here, There }, new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
 
     private static bool Pass(LockTable table, LockTable joined)
     {
         var writer = new StateWriter();
-        var isLast = table.WritePiece(writer, 50);
+        var isLast = table.WriteChunk(writer, 50);
         var reader = new StateReader(writer.ToArray());
-        joined.ReadPiece(ref reader);
+        joined.ReadChunk(ref reader);
         return isLast;
     }
 }

@@ -10,7 +10,7 @@ public sealed class CostTests
     private readonly LockTable _table = new();
     private ulong _step;
 
-    public CostTests() => _table.BeginView(new Place(1, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), isClear: true, new HashSet<NodeId>());
+    public CostTests() => _table.BeginView(new LogPosition(1, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
 
     [Theory]
     [InlineData(false)]
@@ -27,28 +27,28 @@ public sealed class CostTests
                 Apply(new LockOperation.Acquire(100 + program, 1, $"own {program}", LockMode.Exclusive, Waits: true));
             }
 
-            var asked = Enumerable.Range(2, LockOperation.TogetherMax).Select(number => new LockOperation.Acquire(program, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstOfWork: isWaitedFor ? 1UL : number == 2 ? 0 : 2UL));
-            var steps = Apply(new LockOperation.Together(program, [.. asked]));
-            Assert.InRange(steps, 0, 4 * LockOperation.TogetherMax * (isWaitedFor ? programs : 1));
+            var asked = Enumerable.Range(2, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(program, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: isWaitedFor ? 1UL : number == 2 ? 0 : 2UL));
+            var steps = Apply(new LockOperation.AcquireBatch(program, [.. asked]));
+            Assert.InRange(steps, 0, 4 * LockOperation.BatchLocksMax * (isWaitedFor ? programs : 1));
         }
 
-        Assert.Equal((programs - 1) * LockOperation.TogetherMax, _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal)).Sum(static queue => queue.Waiting.All.Count()));
+        Assert.Equal((programs - 1) * LockOperation.BatchLocksMax, _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal)).Sum(static queue => queue.Waiting.All.Count()));
     }
 
     [Fact]
     public void Who_uses_a_lock_that_closes_a_thousand_circles_looks_at_each_place_a_few_times()
     {
         const uint keeper = 1, other = 2;
-        Apply(new LockOperation.Acquire(keeper, 1, "kept", LockMode.Exclusive, Waits: true, Keeps: true));
-        Apply(new LockOperation.Together(other, [.. Enumerable.Range(1, LockOperation.TogetherMax).Select(number => new LockOperation.Acquire(other, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstOfWork: number == 1 ? 0 : 1UL))]));
-        Apply(new LockOperation.Acquire(other, 5000, "kept", LockMode.Exclusive, Waits: true, FirstOfWork: 1));
-        Apply(new LockOperation.Together(keeper, [.. Enumerable.Range(2, LockOperation.TogetherMax).Select(number => new LockOperation.Acquire(keeper, (ulong)number, $"account {number - 1}", LockMode.Exclusive, Waits: true, FirstOfWork: 1))]));
-        _table.News.Clear();
+        Apply(new LockOperation.Acquire(keeper, 1, "kept", LockMode.Exclusive, Waits: true, IsCached: true));
+        Apply(new LockOperation.AcquireBatch(other, [.. Enumerable.Range(1, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(other, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: number == 1 ? 0 : 1UL))]));
+        Apply(new LockOperation.Acquire(other, 5000, "kept", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1));
+        Apply(new LockOperation.AcquireBatch(keeper, [.. Enumerable.Range(2, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(keeper, (ulong)number, $"account {number - 1}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1))]));
+        _table.Events.Clear();
 
         var steps = Apply(new LockOperation.Use(keeper, 1));
 
-        Assert.Equal(LockOperation.TogetherMax, _table.News.Count(static news => news.What == LockNewsKind.Deadlock));
-        Assert.InRange(steps, 0, 10 * LockOperation.TogetherMax);
+        Assert.Equal(LockOperation.BatchLocksMax, _table.Events.Count(static news => news.Kind == LockEventKind.Deadlock));
+        Assert.InRange(steps, 0, 10 * LockOperation.BatchLocksMax);
     }
 
     /// <summary>Its own work has what another one waits for that has all of these names: each question would close a circle.</summary>
@@ -58,36 +58,36 @@ public sealed class CostTests
         const int programs = 5;
         Apply(new LockOperation.Acquire(1, 1, "own", LockMode.Exclusive, Waits: true));
         for (var program = 2u; program < 2 + programs; program++) Apply(Names(program, 2, 0));
-        Apply(new LockOperation.Acquire(2, 5000, "own", LockMode.Exclusive, Waits: true, FirstOfWork: 2));
-        _table.News.Clear();
+        Apply(new LockOperation.Acquire(2, 5000, "own", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 2));
+        _table.Events.Clear();
 
         var steps = Apply(Names(1, 2, 1));
 
-        Assert.Equal(LockOperation.TogetherMax, _table.News.Count(static news => news.What == LockNewsKind.Deadlock));
-        Assert.InRange(steps, 0, 20 * programs * LockOperation.TogetherMax);
+        Assert.Equal(LockOperation.BatchLocksMax, _table.Events.Count(static news => news.Kind == LockEventKind.Deadlock));
+        Assert.InRange(steps, 0, 20 * programs * LockOperation.BatchLocksMax);
     }
 
     [Fact]
     public void What_a_program_with_many_locks_leaves_is_given_to_others_by_and_by()
     {
         const int count = 30_000;
-        _table.Rules = 1;
+        _table.ProtocolVersion = 1;
         foreach (var program in (uint[])[1, 2])
         {
-            for (var first = 1; first < count; first += LockOperation.TogetherMax) Apply(Names(program, first, first == 1 ? 0 : 1UL, $"item {first}"));
+            for (var first = 1; first < count; first += LockOperation.BatchLocksMax) Apply(Names(program, first, first == 1 ? 0 : 1UL, $"item {first}"));
         }
 
-        _table.News.Clear();
+        _table.Events.Clear();
         Assert.InRange(Apply(new LockOperation.Close(1)), 0, 10);
         Assert.True(_table.IsSweeping);
-        Assert.Empty(_table.News);   // what is left counts as held
+        Assert.Empty(_table.Events);   // what is left counts as held
         for (var operations = 0; _table.IsSweeping; operations++)
         {
-            Assert.InRange(operations, 0, 2 * count / _table.NamesInSweep);
-            Assert.InRange(Apply(new LockOperation.Sweep()), 0, 20 * _table.NamesInSweep);
+            Assert.InRange(operations, 0, 2 * count / _table.NamesPerSweep);
+            Assert.InRange(Apply(new LockOperation.Sweep()), 0, 20 * _table.NamesPerSweep);
         }
 
-        Assert.Equal(count, _table.News.Count(static news => news.What == LockNewsKind.Granted));
+        Assert.Equal(count, _table.Events.Count(static news => news.Kind == LockEventKind.Granted));
         Assert.Equal(count, _table.Count);
     }
 
@@ -95,26 +95,26 @@ public sealed class CostTests
     public void Many_readers_behind_a_writer_get_their_turn_by_and_by()
     {
         const uint count = 25_000;
-        _table.Rules = 1;
+        _table.ProtocolVersion = 1;
         for (var program = 0u; program <= count; program++) Apply(new LockOperation.Acquire(program, 1, "settings", program == 0 ? LockMode.Exclusive : LockMode.ProtectedRead, Waits: true));
-        _table.News.Clear();
-        Assert.InRange(Apply(new LockOperation.Release(0, 1)), 0, 3 * _table.AtOnceMax);
+        _table.Events.Clear();
+        Assert.InRange(Apply(new LockOperation.Release(0, 1)), 0, 3 * _table.LocksPerStepMax);
         for (var operations = 0; _table.IsSweeping; operations++)
         {
             Assert.InRange(operations, 0, 5);
-            Assert.InRange(Apply(new LockOperation.Sweep()), 0, 10 * _table.AtOnceMax);
+            Assert.InRange(Apply(new LockOperation.Sweep()), 0, 10 * _table.LocksPerStepMax);
         }
 
-        Assert.Equal((int)count, _table.News.Count(static news => news.What == LockNewsKind.Granted));
+        Assert.Equal((int)count, _table.Events.Count(static news => news.Kind == LockEventKind.Granted));
     }
 
-    private static LockOperation.Together Names(uint program, int first, ulong work, string name = "account") =>
-        new(program, [.. Enumerable.Range(first, LockOperation.TogetherMax).Select(number => new LockOperation.Acquire(program, (ulong)number, $"{name} {number}", LockMode.Exclusive, Waits: true, FirstOfWork: number == first ? work : work > 0 ? work : (ulong)first))]);
+    private static LockOperation.AcquireBatch Names(uint program, int first, ulong work, string name = "account") =>
+        new(program, [.. Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(program, (ulong)number, $"{name} {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: number == first ? work : work > 0 ? work : (ulong)first))]);
 
     private long Apply(LockOperation operation)
     {
         var before = _table.Steps;
-        _table.Apply(new Place(1, ++_step), Node, operation);
+        _table.Apply(new LogPosition(1, ++_step), Node, operation);
         return _table.Steps - before;
     }
 }

@@ -16,13 +16,13 @@ internal sealed class DrawnWorld(int seed)
     /// <summary>Something that happens to each table alike.</summary>
     internal interface ITable
     {
-        void BeginView(Place place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear);
+        void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear);
 
-        void Cleared(Place place);
+        void Cleared(LogPosition place);
 
-        void Parted(Place place);
+        void Parted(LogPosition place);
 
-        void Apply(Place place, NodeId sender, LockOperation operation);
+        void Apply(LogPosition place, NodeId sender, LockOperation operation);
     }
 
     /// <summary>Whom each operation is from, and what it says; of a failure the last of them tells why.</summary>
@@ -33,16 +33,16 @@ internal sealed class DrawnWorld(int seed)
     {
         public LockTable Locks { get; set; } = new();
 
-        public void BeginView(Place place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear) => Locks.BeginView(place, members, sessions, interrupted, isClear, new HashSet<NodeId>());
+        public void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear) => Locks.BeginView(place, members, sessions, interrupted, isClear, new HashSet<NodeId>());
 
-        public void Cleared(Place place) => Locks.Cleared(place);
+        public void Cleared(LogPosition place) => Locks.OnEarlierLeasesExpired(place);
 
-        public void Parted(Place place) => Locks.Parted(place);
+        public void Parted(LogPosition place) => Locks.OnIndefinitePartition(place);
 
-        public void Apply(Place place, NodeId sender, LockOperation operation) => Locks.Apply(place, sender, operation);
+        public void Apply(LogPosition place, NodeId sender, LockOperation operation) => Locks.Apply(place, sender, operation);
     }
 
-    private Place Next => new(_era, ++_step);
+    private LogPosition Next => new(_era, ++_step);
 
     /// <summary>The next event is the beginning of a view: members that join have copies of the table as it is now.</summary>
     public bool IsViewNext { get; private set; } = true;
@@ -65,7 +65,7 @@ internal sealed class DrawnWorld(int seed)
         var sender = _members[_random.Next(_members.Count)];
         var session = new SessionId(sender, sender.Value, (uint)_random.Next(1, SessionsOfNode + 1));
         var (operation, at) = (DrawOperation(session), Next);
-        Last = $"{at}: {sender} {(operation is LockOperation.Together together ? string.Join("; ", together.Locks) : operation)}";
+        Last = $"{at}: {sender} {(operation is LockOperation.AcquireBatch together ? string.Join("; ", together.Locks) : operation)}";
         return table => table.Apply(at, sender, operation);
     }
 
@@ -81,7 +81,7 @@ internal sealed class DrawnWorld(int seed)
             if (_random.Next(8) > 0) (_random.Next(8) > 0 ? sessions : interrupted).Add(session);
         }
 
-        var (place, isClear, members) = (new Place(_era, 0), _isClear, _members.Select(static node => KeyValuePair.Create(node, (ulong)node.Value)).ToList());
+        var (place, isClear, members) = (new LogPosition(_era, 0), _isClear, _members.Select(static node => KeyValuePair.Create(node, (ulong)node.Value)).ToList());
         return table => table.BeginView(place, members, sessions, interrupted, isClear);
     }
 
@@ -113,7 +113,7 @@ internal sealed class DrawnWorld(int seed)
         if (_random.Next(6) > 0) return DrawOne(session, asked, DrawBesides(asked));
         var besides = DrawBesides(asked);
         var first = _request + 1;
-        return new LockOperation.Together(session, [.. Enumerable.Range(0, _random.Next(1, 9)).Select(index => DrawOne(session, asked, besides > 0 || index == 0 ? besides : first))]);
+        return new LockOperation.AcquireBatch(session, [.. Enumerable.Range(0, _random.Next(1, 9)).Select(index => DrawOne(session, asked, besides > 0 || index == 0 ? besides : first))]);
     }
 
     /// <summary>Another lock that somebody has or wants for the same work; now and then one that itself belongs to other work, or does not exist yet.</summary>
@@ -134,7 +134,7 @@ internal sealed class DrawnWorld(int seed)
         asked.Add((++_request, besides));
         var (name, waits) = (_random.Next(6), _random.Next(5) > 0);
         return name == 0
-            ? new LockOperation.Acquire(session, _request, "slots", LockMode.Exclusive, waits, Slots: (ushort)_random.Next(1, 4), FirstOfWork: besides)
-            : new LockOperation.Acquire(session, _request, $"name {name}", (LockMode)_random.Next(6), waits, Keeps: _random.Next(3) == 0, FirstOfWork: besides);
+            ? new LockOperation.Acquire(session, _request, "slots", LockMode.Exclusive, waits, Slots: (ushort)_random.Next(1, 4), FirstRequestOfWorkUnit: besides)
+            : new LockOperation.Acquire(session, _request, $"name {name}", (LockMode)_random.Next(6), waits, IsCached: _random.Next(3) == 0, FirstRequestOfWorkUnit: besides);
     }
 }

@@ -6,7 +6,7 @@ namespace Membership.Dlm.Tests;
 
 /// <summary>
 /// The table against the one of the first daemons that had locks (folder Earlier), which run in one cluster with later ones while that is upgraded: the same locks, refusals and sentences, and the same bytes.
-/// Its search for circles starts from nothing for each waiting, and is the plain reading of what <see cref="CircleSearch"/> finds.
+/// Its search for circles starts from nothing for each waiting, and is the plain reading of what <see cref="DeadlockDetector"/> finds.
 /// </summary>
 public sealed class EarlierTests
 {
@@ -22,13 +22,13 @@ public sealed class EarlierTests
             var happens = world.Draw();
             happens(now);
             happens(earlier);
-            circles += now.Locks.News.Count(static news => news.Circle is not null);
-            Assert.True(Told(earlier.Table.News).SequenceEqual(Told(now.Locks.News)), $"after {count} events, {world.Last}: {string.Join("; ", now.Locks.News)} and not {string.Join("; ", earlier.Table.News)}");
-            now.Locks.News.Clear();
+            circles += now.Locks.Events.Count(static news => news.DeadlockDescription is not null);
+            Assert.True(Told(earlier.Table.News).SequenceEqual(Told(now.Locks.Events)), $"after {count} events, {world.Last}: {string.Join("; ", now.Locks.Events)} and not {string.Join("; ", earlier.Table.News)}");
+            now.Locks.Events.Clear();
             earlier.Table.News.Clear();
             if (count % 1000 > 0) continue;
             Assert.Equal((earlier.Table.Digest, earlier.Table.Count), (now.Locks.Digest, now.Locks.Count));
-            Assert.Equal(CopyOf(earlier.Table.BeginCopy, earlier.Table.WritePiece), CopyOf(now.Locks.BeginCopy, now.Locks.WritePiece));
+            Assert.Equal(CopyOf(earlier.Table.BeginCopy, earlier.Table.WritePiece), CopyOf(now.Locks.BeginSnapshot, now.Locks.WriteChunk));
         }
     }
 
@@ -45,22 +45,22 @@ public sealed class EarlierTests
     }
 
     /// <summary>Of several circles of one operation only the first is told by the shortest way.</summary>
-    private static IEnumerable<object> Told(List<LockNews> news)
+    private static IEnumerable<object> Told(List<LockEvent> news)
     {
-        var first = news.Find(static one => one.Circle is not null).Circle;
-        return news.Select(one => (object)(one.Session, one.Request, one.What, one.Mode, one.Token, Convert.ToHexString(one.Value ?? []), one.IsInDoubt, one.What == LockNewsKind.Deadlock ? first : null));
+        var first = news.Find(static one => one.DeadlockDescription is not null).DeadlockDescription;
+        return news.Select(one => (object)(one.Session, one.Request, one.Kind, one.Mode, one.Token, Convert.ToHexString(one.Value ?? []), one.IsInDoubt, one.Kind == LockEventKind.Deadlock ? first : null));
     }
 
     private sealed class Before : DrawnWorld.ITable
     {
         public Earlier.LockTable Table { get; set; } = new();
 
-        public void BeginView(Place place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear) => Table.BeginView(place, members, sessions, interrupted, isClear);
+        public void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear) => Table.BeginView(place, members, sessions, interrupted, isClear);
 
-        public void Cleared(Place place) => Table.Cleared(place);
+        public void Cleared(LogPosition place) => Table.Cleared(place);
 
-        public void Parted(Place place) => Table.Parted(place);
+        public void Parted(LogPosition place) => Table.Parted(place);
 
-        public void Apply(Place place, NodeId sender, LockOperation operation) => Table.Apply(place, sender, operation);
+        public void Apply(LogPosition place, NodeId sender, LockOperation operation) => Table.Apply(place, sender, operation);
     }
 }

@@ -17,16 +17,16 @@ public sealed class LastWordsTests
         cluster.BreakUp(n1, n2);
         cluster.OrderOne();
         cluster.OrderOne(n1, n2);   // their table is the newer one
-        Assert.Equal([LockNewsKind.Granted], n3.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Granted], n3.Heard.Select(static news => news.Kind));
 
         cluster.Install(8, false, n3);
         cluster.Install(12, true, n1, n2, n3);
         cluster.Order();
         WaitUntilClear(cluster, n1, n2, n3);
 
-        Assert.True(n3.Locks.IsClear);
-        Assert.Equal([LockNewsKind.Granted], n3.Heard.Select(static news => news.What));
-        Assert.Equal([LockNewsKind.Granted], n1.Heard.Select(static news => news.What));
+        Assert.True(n3.Locks.EarlierLeasesExpired);
+        Assert.Equal([LockEventKind.Granted], n3.Heard.Select(static news => news.Kind));
+        Assert.Equal([LockEventKind.Granted], n1.Heard.Select(static news => news.Kind));
     }
 
     [Fact]
@@ -44,11 +44,11 @@ public sealed class LastWordsTests
         cluster.Order();
         WaitUntilClear(cluster, n1, n2);
         var (holder, waiting) = n1.Heard.Count > 0 ? (n1, n2) : (n2, n1);
-        Assert.Equal([LockNewsKind.Granted, LockNewsKind.Wanted], holder.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Granted, LockEventKind.Wanted], holder.Heard.Select(static news => news.Kind));
         Assert.Empty(waiting.Heard);
         holder.Input(() => holder.Locks.Release(holder.Heard[0].Session.Number, 1, holder));
         cluster.Order();
-        Assert.Equal([LockNewsKind.Granted], waiting.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Granted], waiting.Heard.Select(static news => news.Kind));
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class LastWordsTests
         n2.Input(() => n2.Locks.Acquire(second, [new LockOperation.Acquire(second, 1, "orders", LockMode.ProtectedRead, Waits: true)], n2));
         LoseEachOther(cluster, n1, n2);
         Assert.Equal([LockMode.ProtectedRead], n1.Heard.Select(static news => news.Mode));
-        Assert.Equal((LockMode.ProtectedRead, LockMode.Exclusive), n1.Locks.Lines.Select(static line => (line.Held, line.Wanted)).Single());
+        Assert.Equal((LockMode.ProtectedRead, LockMode.Exclusive), n1.Locks.Entries.Select(static line => (line.Held, line.Wanted)).Single());
     }
 
     /// <summary>The node that it has left finds it silent, and gives its lock to the next one there.</summary>
@@ -78,10 +78,10 @@ public sealed class LastWordsTests
         cluster.OrderOne(n1);
         cluster.Install(8, true, n1);
         cluster.Order();
-        Assert.Equal([LockNewsKind.Resumed], n1.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Resumed], n1.Heard.Select(static news => news.Kind));
         n1.Ask(here, request: 2);
         cluster.Order();
-        Assert.Equal([LockNewsKind.Resumed], n1.Heard.Select(static news => news.What));
+        Assert.Equal([LockEventKind.Resumed], n1.Heard.Select(static news => news.Kind));
     }
 
     private static LockCluster Pair(out LockCluster.Member n1, out LockCluster.Member n2)

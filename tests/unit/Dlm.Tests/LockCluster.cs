@@ -11,7 +11,7 @@ internal sealed class LockCluster
     private static readonly TimeSpan LinkDown = TimeSpan.FromSeconds(3);
     private readonly List<(Member From, byte[] Payload)> _bus = [];
 
-    public static TimeSpan Lease => ReplicationOptions.LeaseOf(LinkDown);
+    public static TimeSpan Lease => ReplicationOptions.LeaseDurationFor(LinkDown);
 
     public Instant Now { get; private set; }
 
@@ -41,7 +41,7 @@ internal sealed class LockCluster
     {
         var ring = new RingId(members[0].Id, sequence, members[0].Boot);
         var view = new View(ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Boot)), .. Unaware.Select(static node => new ViewMember(node, 1))], null, [], []);
-        var verdict = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, []) { WaitsBy = new LeaseTimes(TimeSpan.FromSeconds(10), LinkDown), RulesNumber = Rules, QuorateAlone = QuorateAlone };
+        var verdict = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, []) { LongestLeases = new LeaseTimes(TimeSpan.FromSeconds(10), LinkDown), ProtocolVersion = Rules, QuorateAlone = QuorateAlone };
         verdict = verdict with { Outdated = Unaware, HasUnawareMember = Unaware.Length > 0 };
         foreach (var member in members)
         {
@@ -108,7 +108,7 @@ internal sealed class LockCluster
         {
             (_cluster, Id, Boot) = (cluster, new NodeId(id), boot);
             Locks = new LockNode(Id, boot, new NobodyDown());
-            Tables = new ReplicationNode(new ReplicationOptions { Self = Id, FirstKind = ReplicationOptions.LockKinds, ServesOtherMachines = true, PieceBytes = 100, OperationsMax = 1000, StepsMax = cluster.StepsMax }, boot, [Locks], null);
+            Tables = new ReplicationNode(new ReplicationOptions { Self = Id, FirstKind = ReplicationOptions.LockKinds, ServesRemoteClients = true, SnapshotChunkBytes = 100, OperationsMax = 1000, StepsMax = cluster.StepsMax }, boot, [Locks], null);
             Tables.Start(cluster.Now);
         }
 
@@ -124,7 +124,7 @@ internal sealed class LockCluster
 
         public Member[] Group { get; set; } = [];
 
-        public List<LockNews> Heard { get; } = [];
+        public List<LockEvent> Heard { get; } = [];
 
         public List<FreedLocks> Freed { get; } = [];
 
@@ -133,27 +133,27 @@ internal sealed class LockCluster
 
         public uint Open() => Locks.Open(_cluster.Now, _cluster.Now + Lease, Lease);
 
-        public LockAnswer Ask(uint session, string name = "orders", ulong request = 1, LockMode mode = LockMode.Exclusive)
+        public LockSubmitResult Ask(uint session, string name = "orders", ulong request = 1, LockMode mode = LockMode.Exclusive)
         {
-            var answer = LockAnswer.Taken;
+            var answer = LockSubmitResult.Accepted;
             Input(() => answer = Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, mode, Waits: true)], this));
             return answer;
         }
 
         public void Input(Action input)
         {
-            Locks.IsLeaseOver = _cluster.Now >= Tables.HoldsUntil;
-            if (Locks.IsLeaseOver && Locks.HoldsSomething) Locks.OnLeaseOver(this);
+            Locks.IsLeaseExpired = _cluster.Now >= Tables.LeaseExpiresAt;
+            if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
             input();
-            if (Locks.HasNews) Locks.Settle(Tables.LastDone, _cluster.Now + Tables.ClearsAfter, mayHold: _cluster.Now < Tables.HoldsUntil, this);
-            Tables.Settle(this);
+            if (Locks.HasPendingWork) Locks.ProcessPendingWork(Tables.LastDone, _cluster.Now + Tables.LeaseExpiryWait, hasLease: _cluster.Now < Tables.LeaseExpiresAt, this);
+            Tables.EndInput(this);
         }
 
-        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits) => _cluster._bus.Add((this, payload.ToArray()));
+        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => _cluster._bus.Add((this, payload.ToArray()));
 
         void IReplicationEffects.Persist(TableRecord record) => throw new InvalidOperationException("locks are not kept on disk");
 
-        void IReplicationEffects.OperationDone(ulong number, Place place)
+        void IReplicationEffects.OperationDone(ulong number, LogPosition position)
         {
             // Sessions hear of their locks instead.
         }
@@ -165,11 +165,11 @@ internal sealed class LockCluster
 
         void IReplicationEffects.EraBegan(ulong era) => Eras.Add(era);
 
-        void IReplicationEffects.StateDiffered(NodeId node, Place place) => Assert.Fail($"the table of node {node} differs at {place}");
+        void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) => Assert.Fail($"the table of node {node} differs at {position}");
 
-        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits) => Tables.Submit(0, operation, this);
+        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits) => Tables.Submit(0, operation, this);
 
-        void ILockEffects.LockNews(in LockNews news) => Heard.Add(news);
+        void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Heard.Add(lockEvent);
 
         void ILockEffects.LocksFreed(FreedLocks freed) => Freed.Add(freed);
     }

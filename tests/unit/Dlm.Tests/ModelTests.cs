@@ -21,16 +21,16 @@ public sealed class ModelTests
         for (var count = 0; count < operations; count++)
         {
             var operation = Draw(random, naive, ref request);
-            table.Apply(new Place(7, ++step), Node, operation);
+            table.Apply(new LogPosition(7, ++step), Node, operation);
             naive.Do(operation);
-            foreach (var news in table.News.Where(static news => news is { What: LockNewsKind.Granted, Mode: LockMode.Exclusive }))
+            foreach (var news in table.Events.Where(static news => news is { Kind: LockEventKind.Granted, Mode: LockMode.Exclusive }))
             {
                 if (table.Find(news.Session, news.Request) is not { Slots: 1, Queue: var queue }) continue;
                 Assert.True(news.Token > tokens.GetValueOrDefault(queue.Name) || news.Token == table.Find(news.Session, news.Request)!.Token);
                 tokens[queue.Name] = news.Token;
             }
 
-            table.News.Clear();
+            table.Events.Clear();
             if (count % 50 == 0) AssertSame(table, naive);
             if (count % 1000 == 0) Assert.False(naive.HasCircle());
             if (count % 5000 == 0) table = Copy(table, random, naive, ref request, ref step);
@@ -42,33 +42,33 @@ public sealed class ModelTests
 
     private static LockTable NewTable(uint rules)
     {
-        var table = new LockTable { Rules = rules };
-        table.BeginView(new Place(7, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), isClear: true, new HashSet<NodeId>());
+        var table = new LockTable { ProtocolVersion = rules };
+        table.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
         return table;
     }
 
     /// <summary>What a member that joins has: the table as it was, written while it goes on changing, and then what changed it meanwhile.</summary>
     private static LockTable Copy(LockTable table, Random random, NaiveLocks naive, ref ulong request, ref ulong step)
     {
-        var (copy, digest, isLast) = (new LockTable { Rules = table.Rules }, table.Digest, false);
+        var (copy, digest, isLast) = (new LockTable { ProtocolVersion = table.ProtocolVersion }, table.Digest, false);
         var meanwhile = new List<LockOperation>();
-        table.BeginCopy();
+        table.BeginSnapshot();
         while (!isLast)
         {
-            var writer = new StateWriter { Rules = table.Rules };
-            isLast = table.WritePiece(writer, random.Next(1, 200));
-            var reader = new StateReader(writer.ToArray()) { Rules = table.Rules };
-            copy.ReadPiece(ref reader);
+            var writer = new StateWriter { ProtocolVersion = table.ProtocolVersion };
+            isLast = table.WriteChunk(writer, random.Next(1, 200));
+            var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
+            copy.ReadChunk(ref reader);
             Assert.True(reader.IsComplete);
             meanwhile.Add(Draw(random, naive, ref request));
-            table.Apply(new Place(7, ++step), Node, meanwhile[^1]);
+            table.Apply(new LogPosition(7, ++step), Node, meanwhile[^1]);
             naive.Do(meanwhile[^1]);
         }
 
         Assert.Equal(digest, copy.Digest);
-        copy.BeginView(new Place(7, 0), [KeyValuePair.Create(Node, 1UL)], Enumerable.Range(0, Sessions).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(), isClear: true, new HashSet<NodeId>());
+        copy.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], Enumerable.Range(0, Sessions).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
         var first = step - (ulong)meanwhile.Count;
-        foreach (var operation in meanwhile) copy.Apply(new Place(7, ++first), Node, operation);
+        foreach (var operation in meanwhile) copy.Apply(new LogPosition(7, ++first), Node, operation);
         Assert.Equal((table.Digest, table.Count), (copy.Digest, copy.Count));
         return copy;
     }
@@ -82,7 +82,7 @@ public sealed class ModelTests
             var session = (uint)random.Next(Sessions);
             if (random.Next(10) > 0) return Ask(random, naive, session, ++request, mode, waits);
             var first = ++request;
-            return new LockOperation.Together(session, [Ask(random, naive, session, first, mode, waits) with { FirstOfWork = 0 }, Ask(random, naive, session, ++request, mode, waits) with { FirstOfWork = first }]);
+            return new LockOperation.AcquireBatch(session, [Ask(random, naive, session, first, mode, waits) with { FirstRequestOfWorkUnit = 0 }, Ask(random, naive, session, ++request, mode, waits) with { FirstRequestOfWorkUnit = first }]);
         }
 
         var row = naive.Rows[random.Next(naive.Rows.Count)];
@@ -102,7 +102,7 @@ public sealed class ModelTests
         var name = random.Next(5);
         return name == 4
             ? new LockOperation.Acquire(session, request, "slots", LockMode.Exclusive, waits, Slots: 3)
-            : new LockOperation.Acquire(session, request, $"name {name}", mode, waits, Keeps: random.Next(2) == 0, FirstOfWork: besides?.Work.First ?? 0);
+            : new LockOperation.Acquire(session, request, $"name {name}", mode, waits, IsCached: random.Next(2) == 0, FirstRequestOfWorkUnit: besides?.Work.First ?? 0);
     }
 
     private static void AssertSame(LockTable table, NaiveLocks naive)

@@ -47,10 +47,10 @@ internal sealed class NaiveLocks
         switch (operation)
         {
             case LockOperation.Acquire asked:
-                var work = (asked.Session, asked.FirstOfWork > 0 ? asked.FirstOfWork : asked.Request);
-                Want(new Row { Session = asked.Session, Request = asked.Request, Name = asked.Name, Keeps = asked.Keeps, Slots = asked.Slots, Work = work }, asked.Mode, asked.Waits);
+                var work = (asked.Session, asked.FirstRequestOfWorkUnit > 0 ? asked.FirstRequestOfWorkUnit : asked.Request);
+                Want(new Row { Session = asked.Session, Request = asked.Request, Name = asked.Name, Keeps = asked.IsCached, Slots = asked.Slots, Work = work }, asked.Mode, asked.Waits);
                 break;
-            case LockOperation.Together asked:
+            case LockOperation.AcquireBatch asked:
                 foreach (var one in asked.Locks) Do(one);
                 break;
             case LockOperation.Convert asked when Rules > 0 && Find(asked.Session, asked.Request) is { Held: { } held, Wanted: not null } row && held == asked.Mode:

@@ -11,15 +11,15 @@ internal sealed class NobodyDown : IReplicatedTable
 
     public IReadOnlyCollection<NodeId> ConfirmedDown => [];
 
-    public void Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation)
+    public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
     }
 
-    public void BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear)
+    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
     }
 
-    public void Cleared(Place place)
+    public void OnEarlierLeasesExpired(LogPosition position)
     {
     }
 

@@ -12,9 +12,9 @@ public sealed class SessionTests : ILockEffects
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(1);
     private static readonly Instant OthersEnd = new(9_000_000_000);
 
-    private readonly List<LockNews> _news = [];
+    private readonly List<LockEvent> _news = [];
     private readonly List<byte[]> _submitted = [];
-    private readonly List<WhoWaits> _whoWaits = [];
+    private readonly List<LatencyHint> _whoWaits = [];
     private readonly LockNode _node;
     private readonly uint _session;
     private ulong _era;
@@ -38,7 +38,7 @@ public sealed class SessionTests : ILockEffects
         ApplyAll();
         Assert.Empty(_news);
         BeginView();
-        Assert.Equal([LockNewsKind.Granted], _news.Select(news => news.What));
+        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class SessionTests : ILockEffects
         BeginView(breaksUp: true);
         Assert.Empty(_news);
         BeginView();
-        Assert.Equal([LockNewsKind.Granted], _news.Select(news => news.What));
+        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
     }
 
     [Fact]
@@ -60,10 +60,10 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         Assert.Empty(_news);
-        Assert.False(_node.HoldsSomething);   // nothing that the end of a lease could take
+        Assert.False(_node.HoldsAnyLock);   // nothing that the end of a lease could take
         _mayHold = true;
         ApplyAll();
-        Assert.Equal([LockNewsKind.Granted], _news.Select(news => news.What));
+        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class SessionTests : ILockEffects
     [Fact]
     public void What_is_given_back_while_a_view_breaks_up_the_next_one_on_this_side_has()
     {
-        Table.GoBy(1);
+        Table.SetProtocolVersion(1);
         Acquire(1);
         Acquire(2);
         ApplyAll();
@@ -89,7 +89,7 @@ public sealed class SessionTests : ILockEffects
         _node.Release(_session, 1, this);
         ApplyAll();
         BeginView(isClear: false);
-        Assert.Equal([1UL, 2UL], _news.Where(news => news.What == LockNewsKind.Granted).Select(news => news.Request));
+        Assert.Equal([1UL, 2UL], _news.Where(news => news.Kind == LockEventKind.Granted).Select(news => news.Request));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class SessionTests : ILockEffects
         BeginView();
         Assert.Single(_submitted);
         ApplyAll();
-        Assert.Equal([LockNewsKind.Granted], _news.Select(news => news.What));
+        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
     }
 
     [Fact]
@@ -113,10 +113,10 @@ public sealed class SessionTests : ILockEffects
         _node.OnTick(new Instant(2_100_000_000), this);
         Assert.Single(_news);
         _node.OnTick(_node.NextDeadline, this);
-        Assert.Equal((LockNewsKind.Lost, 0UL), (_news[^1].What, _news[^1].Request));
+        Assert.Equal((LockEventKind.Lost, 0UL), (_news[^1].Kind, _news[^1].Request));
         Assert.Null(_node.Extend(_session, default, default, Lease));
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         var other = _node.Open(default, default, Lease);
-        _node.OnLeaseOver(this);
+        _node.OnLeaseExpired(this);
         Assert.Null(_node.Extend(_session, default, default, Lease));
         Assert.NotNull(_node.Extend(other, default, default, Lease));
     }
@@ -139,7 +139,7 @@ public sealed class SessionTests : ILockEffects
         _submitted.Clear();   // who heard of it is gone, and the next view goes by the table of one who did not
         BeginView();
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Theory]
@@ -161,7 +161,7 @@ public sealed class SessionTests : ILockEffects
             BeginView();
         }
 
-        Assert.Equal([(1UL, LockNewsKind.Granted), (0UL, LockNewsKind.Resumed)], _news.Where(news => news.Session.Number == next).Select(news => (news.Request, news.What)));
+        Assert.Equal([(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)], _news.Where(news => news.Session.Number == next).Select(news => (news.Request, news.Kind)));
         Assert.Equal(new Instant(900), _node.Extend(next, default, new Instant(900), Lease));
     }
 
@@ -171,13 +171,13 @@ public sealed class SessionTests : ILockEffects
         var next = ComeFromAnotherNode();
         _node.OnTick(new Instant(5_000_000_000), this);   // this node was cut off meanwhile
         ApplyAll();
-        Assert.DoesNotContain(_news, news => news.Session.Number == next && news.What == LockNewsKind.Lost);
+        Assert.DoesNotContain(_news, news => news.Session.Number == next && news.Kind == LockEventKind.Lost);
         _node.OnTick(new Instant(8_000_000_000), this);
         ApplyAll();
-        Assert.Single(_node.Lines);
+        Assert.Single(_node.Entries);
         _node.OnTick(OthersEnd, this);
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Theory]
@@ -191,10 +191,10 @@ public sealed class SessionTests : ILockEffects
         ApplyAll();
         _news.Clear();
 
-        _node.IsLeaseOver = true;
-        _node.OnLeaseOver(this);
+        _node.IsLeaseExpired = true;
+        _node.OnLeaseExpired(this);
 
-        Assert.Equal(LockNewsKind.Lost, Assert.Single(_news).What);
+        Assert.Equal(LockEventKind.Lost, Assert.Single(_news).Kind);
         Assert.Null(_node.Extend(_session, new Instant(1_000_000_000), new Instant(2_000_000_000), Lease));
         if (rulesOfNewView is { } rules)
         {
@@ -204,10 +204,10 @@ public sealed class SessionTests : ILockEffects
 
         _node.OnTick(new Instant(1_199_000_000), this);
         ApplyAll();
-        Assert.Single(_node.Lines);
+        Assert.Single(_node.Entries);
         _node.OnTick(new Instant(1_200_000_000), this);
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Theory]
@@ -219,17 +219,17 @@ public sealed class SessionTests : ILockEffects
         Table.Suspend();
         ApplyAll();
 
-        _node.IsLeaseOver = true;
+        _node.IsLeaseExpired = true;
         Table.EndView();
         BeginView(rules: rules);
 
         Assert.Null(_node.Extend(next, default, new Instant(900), Lease));
         _node.OnTick(new Instant(8_000_000_000), this);
         ApplyAll();
-        Assert.Single(_node.Lines);
+        Assert.Single(_node.Entries);
         _node.OnTick(OthersEnd, this);
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Fact]
@@ -238,7 +238,7 @@ public sealed class SessionTests : ILockEffects
         var next = ComeFromAnotherNode();
         _node.Close(next, isLost: false, this);
         ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Fact]
@@ -247,13 +247,13 @@ public sealed class SessionTests : ILockEffects
         const int count = 100;
         for (var request = 1UL; request <= count; request++) Acquire(request, $"item {request}");
         ApplyAll();
-        Assert.Equal(count, _node.Lines.Count());
+        Assert.Equal(count, _node.Entries.Count());
 
         _room = 10;
         for (var request = 1UL; request <= count; request++) _node.Release(_session, request, this);
-        Assert.Equal(LockAnswer.TooManyUnderWay, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only questions are refused
+        Assert.Equal(LockSubmitResult.TooManyInFlight, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only questions are refused
         while (_submitted.Count > 0) ApplyAll();
-        Assert.Empty(_node.Lines);
+        Assert.Empty(_node.Entries);
     }
 
     [Fact]
@@ -265,36 +265,36 @@ public sealed class SessionTests : ILockEffects
         _node.Release(_session, 1, this);
         _room = int.MaxValue;
         BeginView();
-        Assert.Equal([new LockOperation.Release(_session, 1, Again: true)], _submitted.Select(static operation => LockOperation.Read(operation)));
+        Assert.Equal([new LockOperation.Release(_session, 1, IsReplay: true)], _submitted.Select(static operation => LockOperation.Read(operation)));
     }
 
     [Fact]
     public void What_was_given_back_in_another_view_is_sent_as_something_that_others_may_have_had_since()
     {
-        var rewritten = Table.Rewrite(new LockOperation.Release(_session, 1).ToBytes(), writtenFor: 0);
-        Assert.Equal(new LockOperation.Release(_session, 1, Again: true), LockOperation.Read(rewritten));
+        var rewritten = Table.Rewrite(new LockOperation.Release(_session, 1).ToBytes(), encodedVersion: 0);
+        Assert.Equal(new LockOperation.Release(_session, 1, IsReplay: true), LockOperation.Read(rewritten));
     }
 
     [Fact]
     public void Each_question_for_another_mode_has_an_answer()
     {
-        Table.GoBy(1);
-        LockAnswer Convert(LockMode mode, ulong request = 1) => _node.Convert(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
-        Assert.Equal(LockAnswer.NotHeld, Convert(LockMode.Exclusive));
+        Table.SetProtocolVersion(1);
+        LockSubmitResult Convert(LockMode mode, ulong request = 1) => _node.Convert(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
+        Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));
         var other = _node.Open(default, default, Lease);
         foreach (var session in (uint[])[_session, other]) _node.Acquire(session, [new LockOperation.Acquire(session, 1, "orders", LockMode.ProtectedRead, Waits: true)], this);
-        Assert.Equal(LockAnswer.NotHeld, Convert(LockMode.Exclusive));   // it waits
+        Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));   // it waits
         ApplyAll();
-        Assert.Equal(LockAnswer.Taken, Convert(LockMode.Exclusive));
+        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.Exclusive));
         ApplyAll();
-        Assert.Equal(LockAnswer.Converting, Convert(LockMode.ProtectedWrite));
+        Assert.Equal(LockSubmitResult.Converting, Convert(LockMode.ProtectedWrite));
         _news.Clear();
 
-        Assert.Equal(LockAnswer.Taken, Convert(LockMode.ProtectedRead));   // what it has: it waits no longer
+        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));   // what it has: it waits no longer
 
         ApplyAll();
-        Assert.Equal((LockNewsKind.Granted, LockMode.ProtectedRead), (Assert.Single(_news).What, _news[0].Mode));
-        Assert.All(_node.Lines, static line => Assert.Null(line.Wanted));
+        Assert.Equal((LockEventKind.Granted, LockMode.ProtectedRead), (Assert.Single(_news).Kind, _news[0].Mode));
+        Assert.All(_node.Entries, static line => Assert.Null(line.Wanted));
     }
 
     [Fact]
@@ -302,8 +302,8 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        LockAnswer Ask(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
-        Assert.Equal(LockAnswer.NumberInUse, Ask(_session, 1));
+        LockSubmitResult Ask(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
+        Assert.Equal(LockSubmitResult.NumberInUse, Ask(_session, 1));
 
         var former = _node.Open(default, default, Lease);
         Ask(_session, 2);
@@ -313,29 +313,29 @@ public sealed class SessionTests : ILockEffects
         _node.Resume(next, _node.IdOf(former), this);
         ApplyAll();
         _submitted.Clear();   // the end of the former session
-        Assert.Equal((LockAnswer.Taken, LockAnswer.NumberInUse), (Ask(next, 1), Ask(next, 1)));
+        Assert.Equal((LockSubmitResult.Accepted, LockSubmitResult.NumberInUse), (Ask(next, 1), Ask(next, 1)));
         Assert.Empty(_submitted);
     }
 
     [Theory]
-    [InlineData(false, WhoWaits.Nobody, WhoWaits.Sender)]
-    [InlineData(true, WhoWaits.Anybody, WhoWaits.Anybody)]
-    public void The_ring_may_take_its_time_only_with_a_lock_that_no_other_node_wants(bool isWanted, WhoWaits forRelease, WhoWaits forNext)
+    [InlineData(false, LatencyHint.NoMemberWaits, LatencyHint.SenderWaits)]
+    [InlineData(true, LatencyHint.AnyMemberWaits, LatencyHint.AnyMemberWaits)]
+    public void The_ring_may_take_its_time_only_with_a_lock_that_no_other_node_wants(bool isWanted, LatencyHint forRelease, LatencyHint forNext)
     {
         var (other, writer) = (new NodeId(2), new StateWriter());
         Table.WriteLocal(writer);
-        Table.BeginView(new Place(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)], isClear: true);
+        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)], earlierLeasesExpired: true);
         Acquire();
         ApplyAll();
-        if (isWanted) Table.Apply(new Place(_era, 2), other, new LockOperation.Acquire(_session, 1, "orders", LockMode.Exclusive, Waits: true).ToBytes());
+        if (isWanted) Table.Apply(new LogPosition(_era, 2), other, new LockOperation.Acquire(_session, 1, "orders", LockMode.Exclusive, Waits: true).ToBytes());
 
         _node.Release(_session, 1, this);
         Acquire(request: 2);
 
-        Assert.Equal([WhoWaits.Sender, forRelease, forNext], _whoWaits);
+        Assert.Equal([LatencyHint.SenderWaits, forRelease, forNext], _whoWaits);
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, WhoWaits whoWaits)
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits)
     {
         if (_submitted.Count >= _room) return 0;
         _submitted.Add(operation.ToArray());
@@ -343,7 +343,7 @@ public sealed class SessionTests : ILockEffects
         return 1;
     }
 
-    void ILockEffects.LockNews(in LockNews news) => _news.Add(news);
+    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => _news.Add(lockEvent);
 
     /// <summary>A program has a lock, and asks to go on with it by a new session.</summary>
     private uint ComeFromAnotherNode()
@@ -355,21 +355,21 @@ public sealed class SessionTests : ILockEffects
         return next;
     }
 
-    private void Acquire(ulong request = 1, string name = "orders") => Assert.Equal(LockAnswer.Taken, _node.Acquire(_session, [new LockOperation.Acquire(_session, request, name, LockMode.Exclusive, Waits: true)], this));
+    private void Acquire(ulong request = 1, string name = "orders") => Assert.Equal(LockSubmitResult.Accepted, _node.Acquire(_session, [new LockOperation.Acquire(_session, request, name, LockMode.Exclusive, Waits: true)], this));
 
     private void ApplyAll()
     {
-        foreach (var operation in _submitted) Table.Apply(new Place(_era, 1), Self, operation);
+        foreach (var operation in _submitted) Table.Apply(new LogPosition(_era, 1), Self, operation);
         _submitted.Clear();   // there is room again
-        _node.Settle(1, OthersEnd, _mayHold, this);
+        _node.ProcessPendingWork(1, OthersEnd, _mayHold, this);
     }
 
     private void BeginView(bool breaksUp = false, bool isClear = true, uint rules = 0)
     {
-        var writer = new StateWriter { Rules = rules };
+        var writer = new StateWriter { ProtocolVersion = rules };
         Table.WriteLocal(writer);
-        Table.BeginView(new Place(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), rules)], isClear);
+        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), rules)], isClear);
         if (breaksUp) Table.Suspend();
-        _node.Settle(1, OthersEnd, _mayHold, this);
+        _node.ProcessPendingWork(1, OthersEnd, _mayHold, this);
     }
 }

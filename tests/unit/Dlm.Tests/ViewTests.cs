@@ -19,7 +19,7 @@ public sealed class ViewTests
         Assert.Equal([First], Granted(table));
         Begin(table, 2, isClear: false, Second, Third);
         Assert.Empty(Granted(table));
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Second], Granted(table));
     }
 
@@ -30,7 +30,7 @@ public sealed class ViewTests
         Begin(table, 2, isClear: false, Second, Third);
         Ask(table, Second, "orders");
         Assert.Empty(Granted(table));
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Second], Granted(table));
     }
 
@@ -56,10 +56,10 @@ public sealed class ViewTests
         Ask(table, Second, "orders");
         Ask(table, Third, "orders");
         Begin(table, 2, isClear: false, Second, Third);
-        table.News.Clear();
-        table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1, Again: true));
+        table.Events.Clear();
+        table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1, IsReplay: true));
         Assert.Empty(Granted(table));
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Third], Granted(table));
     }
 
@@ -72,10 +72,10 @@ public sealed class ViewTests
         Begin(table, 2, isClear: false, Second, Third);
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         Begin(table, 3, isClear: false, Second, Third);
-        table.News.Clear();
+        table.Events.Clear();
         Ask(table, Third, "orders");
         Assert.Empty(Granted(table));
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Third], Granted(table));
     }
 
@@ -85,12 +85,12 @@ public sealed class ViewTests
         var table = Begun();
         Ask(table, Second, "orders");
         Ask(table, Third, "orders");
-        table.News.Clear();
+        table.Events.Clear();
         (_era, SessionId[] members) = (2, [Second, Third]);
-        table.BeginView(new Place(2, 0), members.Select(session => KeyValuePair.Create(session.Node, session.Boot)), new HashSet<SessionId> { Third }, new HashSet<SessionId> { Second }, isClear: false, new HashSet<NodeId>());
+        table.BeginView(new LogPosition(2, 0), members.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)), new HashSet<SessionId> { Third }, new HashSet<SessionId> { Second }, earlierLeasesExpired: false, new HashSet<NodeId>());
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         Assert.Empty(Granted(table));
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Third], Granted(table));
     }
 
@@ -106,7 +106,7 @@ public sealed class ViewTests
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         table.Apply(Next(), Third.Node, new LockOperation.Release(Third.Number, 1));
         Assert.Empty(Granted(table));   // a reader of the lost node may go on
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Third], Granted(table));
     }
 
@@ -117,7 +117,7 @@ public sealed class ViewTests
         Ask(table, First, "orders");
         Begin(table, 2, isClear: false, Second, Third);
         Begin(table, 3, isClear: false, First, Second, Third);
-        table.Cleared(Next());
+        table.OnEarlierLeasesExpired(Next());
         Ask(table, Second, "orders");
         Assert.Equal([First], Granted(table));
         Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.Held);
@@ -132,8 +132,8 @@ public sealed class ViewTests
         foreach (var session in isLostFirst ? (SessionId[])[First, Second] : [Second, First]) Ask(table, session, "orders", mode: LockMode.ConcurrentWrite);
         table.Apply(Next(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.ProtectedWrite, Waits: true));
         Ask(table, Third, "orders", mode: LockMode.ConcurrentWrite);
-        table.News.Clear();
-        table.BeginView(new Place(9, 0), [KeyValuePair.Create(Second.Node, Second.Boot), KeyValuePair.Create(Third.Node, Third.Boot)], new HashSet<SessionId> { Third }, new HashSet<SessionId>(), isClear: false, new HashSet<NodeId>());
+        table.Events.Clear();
+        table.BeginView(new LogPosition(9, 0), [KeyValuePair.Create(Second.Node, Second.Incarnation), KeyValuePair.Create(Third.Node, Third.Incarnation)], new HashSet<SessionId> { Third }, new HashSet<SessionId>(), earlierLeasesExpired: false, new HashSet<NodeId>());
         Assert.Empty(Granted(table));   // what the lost node has may be more by now
     }
 
@@ -145,19 +145,19 @@ public sealed class ViewTests
         Ask(table, Second, "orders");
         table.Apply(Next(), First.Node, new LockOperation.Write(First.Number, 1, [7]));
         table.Apply(Next(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));   // it only waits
-        table.News.Clear();
+        table.Events.Clear();
         table.Apply(Next(), First.Node, new LockOperation.Release(First.Number, 1));
-        Assert.Equal([7], Assert.Single(table.News).Value!);
-        Assert.False(table.News[0].IsInDoubt);
+        Assert.Equal([7], Assert.Single(table.Events).Value!);
+        Assert.False(table.Events[0].IsInDoubt);
         Ask(table, Third, "orders");
-        table.News.Clear();
+        table.Events.Clear();
         table.Apply(Next(), Second.Node, new LockOperation.Close(Second.Number));
-        Assert.Equal([7], Assert.Single(table.News).Value!);
-        Assert.True(table.News[0].IsInDoubt);
+        Assert.Equal([7], Assert.Single(table.Events).Value!);
+        Assert.True(table.Events[0].IsInDoubt);
         table.Apply(Next(), Third.Node, new LockOperation.Release(Third.Number, 1));
-        table.News.Clear();
+        table.Events.Clear();
         Ask(table, First, "orders", 2);
-        Assert.Empty(Assert.Single(table.News).Value!);
+        Assert.Empty(Assert.Single(table.Events).Value!);
     }
 
     [Theory]
@@ -169,10 +169,10 @@ public sealed class ViewTests
     public void A_value_is_in_doubt_after_a_loss_also_before_the_first_write_and_not_after_an_end_in_good_order(string how, bool isInDoubt)
     {
         var table = Begun();
-        table.Rules = 1;
+        table.ProtocolVersion = 1;
         Ask(table, First, "orders");
         Ask(table, Second, "orders");
-        table.News.Clear();
+        table.Events.Clear();
         if (how == "node lost") Begin(table, 2, isClear: true, Second, Third);
         else
         {
@@ -180,11 +180,11 @@ public sealed class ViewTests
             {
                 "ended" => new LockOperation.Close(First.Number),
                 "lost" => new LockOperation.Close(First.Number, IsLost: true),
-                _ => new LockOperation.Release(First.Number, 1, Again: how != "given back"),
+                _ => new LockOperation.Release(First.Number, 1, IsReplay: how != "given back"),
             });
         }
 
-        Assert.Equal((Second, LockNewsKind.Granted, isInDoubt), (Assert.Single(table.News).Session, table.News[0].What, table.News[0].IsInDoubt));
+        Assert.Equal((Second, LockEventKind.Granted, isInDoubt), (Assert.Single(table.Events).Session, table.Events[0].Kind, table.Events[0].IsInDoubt));
     }
 
     [Fact]
@@ -192,17 +192,17 @@ public sealed class ViewTests
     {
         var table = Begun();
         Begin(table, 2, isClear: false, Second, Third);
-        table.News.Clear();
+        table.Events.Clear();
         Try(table, Second, "orders");
-        Assert.Empty(table.News);
-        table.Cleared(Next());
+        Assert.Empty(table.Events);
+        table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Second], Granted(table));
 
         Begin(table, 10, isClear: false, Second, Third);
-        table.News.Clear();
+        table.Events.Clear();
         Try(table, Third, "mail");
-        table.Parted(Next());   // the node that is gone may have it for as long as it is away
-        Assert.Equal((Third, LockNewsKind.Busy), (Assert.Single(table.News).Session, table.News[0].What));
+        table.OnIndefinitePartition(Next());   // the node that is gone may have it for as long as it is away
+        Assert.Equal((Third, LockEventKind.Busy), (Assert.Single(table.Events).Session, table.Events[0].Kind));
     }
 
     [Fact]
@@ -210,12 +210,12 @@ public sealed class ViewTests
     {
         var table = Begun();
         Ask(table, Second, "orders");
-        var first = Assert.Single(table.News).Token;
+        var first = Assert.Single(table.Events).Token;
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         Begin(table, 2, isClear: true, Second);
-        table.News.Clear();
+        table.Events.Clear();
         Ask(table, Second, "orders", 2);
-        Assert.True(Assert.Single(table.News).Token > first);
+        Assert.True(Assert.Single(table.Events).Token > first);
     }
 
     [Fact]
@@ -224,10 +224,10 @@ public sealed class ViewTests
         var table = Begun();
         Ask(table, First, "orders", mode: LockMode.ProtectedRead);
         Ask(table, Second, "orders", mode: LockMode.ProtectedRead);
-        table.News.Clear();
+        table.Events.Clear();
         table.Apply(Next(), First.Node, new LockOperation.Convert(First.Number, 1, LockMode.Exclusive, Waits: true));
         table.Apply(Next(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.Exclusive, Waits: true));
-        Assert.Equal([(Second, LockNewsKind.Wanted), (Second, LockNewsKind.Deadlock)], table.News.Select(news => (news.Session, news.What)));
+        Assert.Equal([(Second, LockEventKind.Wanted), (Second, LockEventKind.Deadlock)], table.Events.Select(news => (news.Session, news.Kind)));
     }
 
     [Fact]
@@ -238,15 +238,15 @@ public sealed class ViewTests
         Ask(table, First, "mail", 2);
         Ask(table, Third, "orders");
         Ask(table, Third, "mail", 2, LockMode.Null);
-        table.News.Clear();
+        table.Events.Clear();
         var next = Second with { Number = 5 };
         table.Apply(Next(), next.Node, new LockOperation.Resume(next.Number, First));
-        Assert.Equal([(First, LockNewsKind.Lost), (next, LockNewsKind.Resumed)], table.News.Select(news => (news.Session, news.What)));
+        Assert.Equal([(First, LockEventKind.Lost), (next, LockEventKind.Resumed)], table.Events.Select(news => (news.Session, news.Kind)));
         Assert.Equal([1UL, 2UL], table.LocksOf(next).Select(entry => entry.Request));
 
         table.Apply(Next(), First.Node, new LockOperation.Close(First.Number));   // the last word of its former daemon
         Assert.Equal(LockMode.Exclusive, table.Find(next, 1)?.Held);
-        table.News.Clear();
+        table.Events.Clear();
         table.Apply(Next(), next.Node, new LockOperation.Release(next.Number, 1));
         Assert.Equal([Third], Granted(table));
     }
@@ -270,11 +270,11 @@ public sealed class ViewTests
     public void Who_tries_is_not_refused_because_others_try()
     {
         var table = Begun();
-        table.Rules = 1;
-        table.Apply(Next(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, Keeps: true));
+        table.ProtocolVersion = 1;
+        table.Apply(Next(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, IsCached: true));
         foreach (var reader in (SessionId[])[Second, Third]) table.Apply(Next(), reader.Node, new LockOperation.Acquire(reader.Number, 2, "orders", LockMode.ProtectedRead, Waits: false));
-        Assert.DoesNotContain(table.News, static news => news.What == LockNewsKind.Busy);
-        table.News.Clear();
+        Assert.DoesNotContain(table.Events, static news => news.Kind == LockEventKind.Busy);
+        table.Events.Clear();
         table.Apply(Next(), First.Node, new LockOperation.Release(First.Number, 1));
         Assert.Equal([Second, Third], Granted(table));
     }
@@ -284,44 +284,44 @@ public sealed class ViewTests
     {
         var table = Begun();
         table.Apply(Next(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true));
-        table.News.Clear();
+        table.Events.Clear();
 
-        table.Apply(Next(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Boot + 1));
-        Assert.Empty(table.News);
-        table.Apply(Next(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Boot));
-        Assert.Equal(LockNewsKind.Revoked, Assert.Single(table.News).What);
+        table.Apply(Next(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Incarnation + 1));
+        Assert.Empty(table.Events);
+        table.Apply(Next(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Incarnation));
+        Assert.Equal(LockEventKind.Revoked, Assert.Single(table.Events).Kind);
     }
 
     [Fact]
     public void Who_asks_again_for_the_first_lock_of_its_work_is_refused_where_others_wait_for_the_rest()
     {
         var table = Begun();
-        table.Rules = 1;
+        table.ProtocolVersion = 1;
         void Ask(SessionId who, ulong request, string name, ulong firstOfWork) =>
-            table.Apply(Next(), who.Node, new LockOperation.Acquire(who.Number, request, name, LockMode.Exclusive, Waits: true, FirstOfWork: firstOfWork));
+            table.Apply(Next(), who.Node, new LockOperation.Acquire(who.Number, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork));
         Ask(First, 2, "b", firstOfWork: 1);   // a view has swallowed the question for its first lock
         Ask(Second, 1, "a", firstOfWork: 0);
         Ask(Second, 2, "b", firstOfWork: 1);
-        table.News.Clear();
+        table.Events.Clear();
 
         Ask(First, 1, "a", firstOfWork: 0);
 
-        Assert.Equal((First, 1UL, LockNewsKind.Deadlock), (table.News[0].Session, table.News[0].Request, table.News[0].What));
+        Assert.Equal((First, 1UL, LockEventKind.Deadlock), (table.Events[0].Session, table.Events[0].Request, table.Events[0].Kind));
     }
 
     [Fact]
     public void Whoever_has_one_of_several_slots_alone_gets_a_higher_token_than_those_who_had_the_others()
     {
         var table = Begun();
-        table.Rules = 3;
+        table.ProtocolVersion = 3;
         foreach (var one in new[] { First, Second }) table.Apply(Next(), one.Node, new LockOperation.Acquire(one.Number, 1, "slots", LockMode.Exclusive, Waits: true, Slots: 2));
-        var highest = table.News.Max(static news => news.Token);
+        var highest = table.Events.Max(static news => news.Token);
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
-        table.News.Clear();
+        table.Events.Clear();
 
         table.Apply(Next(), First.Node, new LockOperation.Convert(First.Number, 1, LockMode.Exclusive, Waits: true));
 
-        Assert.True(Assert.Single(table.News).Token > highest);
+        Assert.True(Assert.Single(table.Events).Token > highest);
     }
 
     private static LockTable Begun()
@@ -334,10 +334,10 @@ public sealed class ViewTests
     private static void Begin(LockTable table, ulong era, bool isClear, params SessionId[] sessions)
     {
         _era = era;
-        table.BeginView(new Place(era, 0), sessions.Select(session => KeyValuePair.Create(session.Node, session.Boot)), sessions.ToHashSet(), new HashSet<SessionId>(), isClear, new HashSet<NodeId>());
+        table.BeginView(new LogPosition(era, 0), sessions.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)), sessions.ToHashSet(), new HashSet<SessionId>(), isClear, new HashSet<NodeId>());
     }
 
-    private static Place Next() => new(_era, ++_step);
+    private static LogPosition Next() => new(_era, ++_step);
 
     private static void Ask(LockTable table, SessionId session, string name, ulong request = 1, LockMode mode = LockMode.Exclusive) =>
         table.Apply(Next(), session.Node, new LockOperation.Acquire(session.Number, request, name, mode, Waits: true));
@@ -346,8 +346,8 @@ public sealed class ViewTests
 
     private static List<SessionId> Granted(LockTable table)
     {
-        var granted = table.News.Where(news => news.What == LockNewsKind.Granted).Select(news => news.Session).ToList();
-        table.News.Clear();
+        var granted = table.Events.Where(news => news.Kind == LockEventKind.Granted).Select(news => news.Session).ToList();
+        table.Events.Clear();
         return granted;
     }
 }

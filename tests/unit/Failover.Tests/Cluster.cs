@@ -17,7 +17,7 @@ internal sealed class Cluster
     /// <param name="rules">Number of the rules in force.</param>
     public Cluster(int nodes, string resources = "", int alone = 0, uint rules = QuorumOptions.NewestRules)
     {
-        Rules = state => state with { RulesNumber = rules };
+        Rules = state => state with { ProtocolVersion = rules };
         _alone = [.. Enumerable.Range(1, alone).Select(id => new NodeId((ushort)id))];
         for (var id = 1; id <= nodes; id++) Machines.Add(new Machine(this, id, SpecLine.Parse(resources)));
     }
@@ -27,7 +27,7 @@ internal sealed class Cluster
     private static readonly LeaseTimes Times = new(TimeSpan.FromMilliseconds(2200), TimeSpan.FromMilliseconds(600));
 
     /// <summary>How long a machine holds what it has.</summary>
-    public static TimeSpan Lease { get; } = ReplicationOptions.LeaseOf(Times.LinkDown);
+    public static TimeSpan Lease { get; } = ReplicationOptions.LeaseDurationFor(Times.LinkDown);
 
     public List<Machine> Machines { get; } = [];
 
@@ -114,7 +114,7 @@ internal sealed class Cluster
     /// <summary>Quorum says something else about a view that runs already.</summary>
     public void Judge(int id, bool isQuorate, uint grant = 0, uint leastEra = 0)
     {
-        foreach (var machine in this[id].Companions) machine.Judge(Verdict(machine, machine.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, Grant = grant, LeastEra = leastEra });
+        foreach (var machine in this[id].Companions) machine.Judge(Verdict(machine, machine.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, GrantNumber = grant, MinimumEra = leastEra });
         Settle();
     }
 
@@ -190,7 +190,7 @@ internal sealed class Cluster
             view, machine.Companions.Length * 2 > Machines.Count || _alone.Length > 0, (ulong)machine.Companions.Length, _alone.Length > 0 ? 1 : ((ulong)Machines.Count / 2) + 1, (ulong)Machines.Count, "",
             [.. Machines.Select(other => new QuorumMember(other.Id, 1, machine.Companions.Contains(other)))], 0, false, false, _alone.Length > 0 ? ["two-node"] : [])
         {
-            WaitsBy = Times,
+            LongestLeases = Times,
             QuorateAlone = _alone,
         });
 

@@ -55,9 +55,9 @@ public sealed class CostTests
         for (ushort id = 1; id <= Members; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
         var table = new ResourceTable();
         table.Know(SpecText.Digest(specs), specs);
-        table.BeginView(new Place(1, 0), members, [], isClear: true);
+        table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
         List<HeldResource> held = [.. specs.Select(static (spec, i) => new HeldResource(new NodeId(1), spec.Name, (ulong)i + 1, true))];
-        table.BeginView(new Place(2, 0), members, held, isClear: true);
+        table.BeginView(new LogPosition(2, 0), members, held, isClear: true);
         return table;
     }
 }

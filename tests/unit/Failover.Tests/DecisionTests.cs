@@ -72,17 +72,17 @@ public sealed class DecisionTests : IFailoverEffects
 
     private void BeginView()
     {
-        _table.GoBy(QuorumOptions.NewestRules);
-        _table.Judge(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
-        var local = new StateWriter { Rules = QuorumOptions.NewestRules };
+        _table.SetProtocolVersion(QuorumOptions.NewestRules);
+        _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
+        var local = new StateWriter { ProtocolVersion = QuorumOptions.NewestRules };
         _table.WriteLocal(local);
-        _table.BeginView(new Place(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), QuorumOptions.NewestRules)], isClear: true);
+        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), QuorumOptions.NewestRules)], earlierLeasesExpired: true);
         Settle();
     }
 
     private void Tell(Operation operation)
     {
-        _table.Apply(new Place(_era, 1), Self, operation.ToBytes());
+        _table.Apply(new LogPosition(_era, 1), Self, operation.ToBytes());
         Settle();
     }
 

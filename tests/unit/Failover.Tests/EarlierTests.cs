@@ -94,8 +94,8 @@ public sealed class EarlierTests
         List<HeldResource> held = [.. now.Entries.Where(entry => entry.Owner is { } owner && members.ContainsKey(owner) && random.Next(8) > 0).Select(entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, random.Next(3) > 0))];
         foreach (var entry in now.Entries.Where(_ => random.Next(5) == 0)) held.Add(new HeldResource(members.Keys.ElementAt(random.Next(members.Count)), entry.Spec.Name, entry.StartNumber + (ulong)random.Next(3), random.Next(2) == 0));
         var isClear = random.Next(2) == 0;
-        now.BeginView(new Place(era, 0), members, held, isClear);
-        earlier.BeginView(new Place(era, 0), members, held, isClear);
+        now.BeginView(new LogPosition(era, 0), members, held, isClear);
+        earlier.BeginView(new LogPosition(era, 0), members, held, isClear);
         return $"a view of {string.Join(',', members.Keys)}";
     }
 

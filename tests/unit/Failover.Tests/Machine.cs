@@ -116,7 +116,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     public void LoseDisk() => _disk = null;
 
     /// <summary>Until when the keeper goes on with what it has.</summary>
-    private Instant LeaseEnd => _isExtending && Replication.HoldsUntil != default ? Replication.HoldsUntil : _promised;   // also sooner than an earlier daemon had said
+    private Instant LeaseEnd => _isExtending && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _promised;   // also sooner than an earlier daemon had said
 
     /// <summary>It runs here, whether or not anybody hears of it.</summary>
     public bool Keeps(string name) => _kept.ContainsKey(name) && _cluster.Now < LeaseEnd;
@@ -195,7 +195,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
 
     public void Judge(QuorumState verdict)
     {
-        Replication.OnVerdict(_cluster.Now, verdict, this);
+        Replication.OnQuorumState(_cluster.Now, verdict, this);
         Settle();
     }
 
@@ -234,7 +234,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     /// <summary>The ring gives it a message that others had in time.</summary>
     public void HearLate(Machine sender, byte[] message) => Hear(sender, message);
 
-    public void SubmitSafe(ReadOnlySpan<byte> payload, WhoWaits whoWaits = WhoWaits.Anybody) => _queue.Enqueue(payload.ToArray());
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _queue.Enqueue(payload.ToArray());
 
     public void Persist(TableRecord record)
     {
@@ -247,10 +247,10 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         });
     }
 
-    public void OperationDone(ulong number, Place place)
+    public void OperationDone(ulong number, LogPosition position)
     {
         Done.Add(number);
-        Failover.OnDone(number, place, this);
+        Failover.OnDone(number, position, this);
     }
 
     public void OperationDone(ulong number) => Told.Add(number);
@@ -263,7 +263,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     {
     }
 
-    public void StateDiffered(NodeId node, Place place) => throw new InvalidOperationException($"node {node} has another state at {place}");
+    public void StateDiverged(NodeId node, LogPosition position) => throw new InvalidOperationException($"node {node} has another state at {position}");
 
     /// <summary>Its file has devices for all other machines.</summary>
     public void ReadDevices(PowerPlan plan)
@@ -364,7 +364,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     private void Settle()
     {
         Failover.Settle(_cluster.Now, this);
-        Replication.Settle(this);
+        Replication.EndInput(this);
         if (Replication.IsStored) Failover.OnStored(this);
     }
 }

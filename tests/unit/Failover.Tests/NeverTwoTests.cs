@@ -409,7 +409,7 @@ public sealed class NeverTwoTests
         cluster.Run(0.9);
         cluster[1].RestartDaemon();
         var rules = cluster.Rules;
-        cluster.Rules = state => rules(state) with { AreRulesComing = true };   // quorum is not done yet
+        cluster.Rules = state => rules(state) with { IsProtocolUpgradePending = true };   // quorum is not done yet
         cluster.Views([1, 2]);
 
         cluster.Rules = state => rules(state) with { QuorateAlone = [], Flags = [] };
@@ -454,7 +454,7 @@ public sealed class NeverTwoTests
         cluster[1].Failover.OnKeeperLost();
         cluster.Act("db", ResourceAction.Start);
 
-        cluster.Rules = static state => state with { RulesNumber = 1 };
+        cluster.Rules = static state => state with { ProtocolVersion = 1 };
         cluster.JudgeAll();
         cluster.Settle();
         cluster[1].KeeperAnswers();

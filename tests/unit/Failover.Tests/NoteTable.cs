@@ -17,18 +17,18 @@ internal sealed class NoteTable : ISmallTable
 
     public IReadOnlyCollection<NodeId> ConfirmedDown => [];
 
-    public void GoBy(uint rules) => _rules = rules;
+    public void SetProtocolVersion(uint protocolVersion) => _rules = protocolVersion;
 
     /// <summary>What was written for other rules shows it.</summary>
-    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint writtenFor) => writtenFor == _rules ? operation.ToArray() : [.. operation, (byte)'*'];
+    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => encodedVersion == _rules ? operation.ToArray() : [.. operation, (byte)'*'];
 
-    public void Apply(Place place, NodeId sender, ReadOnlySpan<byte> operation) => _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
+    public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) => _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
 
-    public void BeginView(Place place, IReadOnlyList<ReplicaMember> members, bool isClear)
+    public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
     }
 
-    public void Cleared(Place place)
+    public void OnEarlierLeasesExpired(LogPosition position)
     {
     }
 

@@ -119,11 +119,11 @@ public sealed class ReplicationTests
 
         cluster.Views([1, 2]);
         cluster.Run(ClearAfter - 0.5 - 0.01);
-        Assert.False(cluster[1].Replication.IsClear);
+        Assert.False(cluster[1].Replication.EarlierLeasesExpired);
         cluster.Run(0.01);
 
-        Assert.True(cluster[1].Replication.IsClear);
-        Assert.True(cluster[2].Replication.IsClear);
+        Assert.True(cluster[1].Replication.EarlierLeasesExpired);
+        Assert.True(cluster[2].Replication.EarlierLeasesExpired);
     }
 
     [Fact]
@@ -136,10 +136,10 @@ public sealed class ReplicationTests
         // Node 3 may hold things until a lease from now: only node 2 had a token as late as that.
         cluster.Views([1, 2]);
         cluster.Run(ClearAfter - 0.01);
-        Assert.False(cluster[1].Replication.IsClear);
+        Assert.False(cluster[1].Replication.EarlierLeasesExpired);
         cluster.Run(0.01);
 
-        Assert.True(cluster[1].Replication.IsClear);
+        Assert.True(cluster[1].Replication.EarlierLeasesExpired);
     }
 
     [Fact]
@@ -148,12 +148,12 @@ public sealed class ReplicationTests
         var cluster = Used(3);
         cluster.Views([1, 2]);
         cluster.Run(2);
-        Assert.True(cluster[1].Replication.IsClear);
+        Assert.True(cluster[1].Replication.EarlierLeasesExpired);
 
         cluster[3].Start();
         cluster.Views([1, 2, 3]);
 
-        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.IsClear));
+        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.EarlierLeasesExpired));
     }
 
     [Fact]
@@ -165,10 +165,10 @@ public sealed class ReplicationTests
 
         cluster[3].Start();
         cluster.Views([1, 2, 3]);
-        Assert.False(cluster[3].Replication.IsClear);
+        Assert.False(cluster[3].Replication.EarlierLeasesExpired);
         cluster.Run(ClearAfter - 1);
 
-        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.IsClear));
+        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.EarlierLeasesExpired));
     }
 
     [Fact]
@@ -182,7 +182,7 @@ public sealed class ReplicationTests
         cluster.Views([1, 2, 3]);
         cluster.Run(10);
 
-        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.IsClear));
+        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.EarlierLeasesExpired));
     }
 
     [Fact]
@@ -192,9 +192,9 @@ public sealed class ReplicationTests
 
         cluster.Views([1, 2, 3, 4]);
 
-        Assert.False(cluster[1].Replication.IsClear);
+        Assert.False(cluster[1].Replication.EarlierLeasesExpired);
         cluster.Run(ClearAfter - 0.01);
-        Assert.False(cluster[1].Replication.IsClear);
+        Assert.False(cluster[1].Replication.EarlierLeasesExpired);
     }
 
     [Fact]
@@ -206,24 +206,24 @@ public sealed class ReplicationTests
 
         cluster.Judge(1, isQuorate: true);
         cluster.Run(ClearAfter - 0.01);
-        Assert.Equal((true, false), (cluster[1].Replication.IsPrimary, cluster[1].Replication.IsClear));
+        Assert.Equal((true, false), (cluster[1].Replication.IsPrimary, cluster[1].Replication.EarlierLeasesExpired));
         cluster.Run(0.01);
 
-        Assert.True(cluster[1].Replication.IsClear);
+        Assert.True(cluster[1].Replication.EarlierLeasesExpired);
     }
 
     [Fact]
     public void A_lease_ends_a_lease_after_the_hand_over_of_the_last_token_that_came_back()
     {
         var cluster = Used(3);
-        var until = cluster[1].Replication.HoldsUntil;
+        var until = cluster[1].Replication.LeaseExpiresAt;
         Assert.Equal(Cluster.Lease - TimeSpan.FromMilliseconds(10), until - cluster.Now);
 
         cluster.Views([1], [2, 3]);
         cluster.Run(1);
 
-        Assert.Equal(until, cluster[1].Replication.HoldsUntil);
-        Assert.True(cluster[2].Replication.HoldsUntil > until);
+        Assert.Equal(until, cluster[1].Replication.LeaseExpiresAt);
+        Assert.True(cluster[2].Replication.LeaseExpiresAt > until);
     }
 
     [Fact]
@@ -236,7 +236,7 @@ public sealed class ReplicationTests
         cluster.Run(5);
 
         Assert.Equal(0, cluster.Messages);
-        Assert.All(cluster.Machines, machine => Assert.Equal(default, machine.Replication.Place));
+        Assert.All(cluster.Machines, machine => Assert.Equal(default, machine.Replication.Position));
     }
 
     /// <summary>At rest, with something in a table.</summary>
@@ -245,7 +245,7 @@ public sealed class ReplicationTests
         var cluster = Cluster.Formed(nodes);
         cluster[1].Note("used");
         cluster.Run(2);
-        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.IsClear));
+        Assert.All(cluster.Machines, machine => Assert.True(machine.Replication.EarlierLeasesExpired));
         return cluster;
     }
 

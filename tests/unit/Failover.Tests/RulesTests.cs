@@ -14,7 +14,7 @@ public sealed class RulesTests
         cluster[1].Note("a");
         cluster[2].Note("b");
 
-        cluster.Rules = static state => state with { RulesNumber = 1 };
+        cluster.Rules = static state => state with { ProtocolVersion = 1 };
         cluster.JudgeAll();
         cluster[3].Note("c");
         cluster.Settle();
@@ -27,14 +27,14 @@ public sealed class RulesTests
     public void Nothing_is_decided_by_old_rules_while_another_side_may_go_by_newer_ones()
     {
         var cluster = Cluster.Formed(3, rules: 0);
-        cluster.Rules = static state => state with { AreRulesComing = true };
+        cluster.Rules = static state => state with { IsProtocolUpgradePending = true };
 
         cluster.Views([1, 2], [3]);
         cluster[1].Note("a");
         cluster.Settle();
         Assert.False(cluster[1].Replication.IsPrimary);
 
-        cluster.Rules = static state => state with { RulesNumber = 1 };
+        cluster.Rules = static state => state with { ProtocolVersion = 1 };
         cluster.JudgeAll();
         cluster.Settle();
         Assert.Equal((true, "a*"), (cluster[2].Replication.IsPrimary, cluster[2].Notes.Text));
@@ -45,19 +45,19 @@ public sealed class RulesTests
     {
         var cluster = Cluster.Formed(3, rules: 0);
         cluster[3].Start();
-        cluster.Rules = static state => state with { RulesNumber = 1, IsSynchronizing = true };
+        cluster.Rules = static state => state with { ProtocolVersion = 1, IsSynchronizing = true };
         cluster.Part([1, 2, 3]);
         cluster.Install();
         cluster[3].Companions = [];   // an older version passes over what it hears, and says nothing
         cluster[1].Note("a");
         cluster.Settle();
-        Assert.Equal([new NodeId(3)], cluster[1].Replication.Awaited);
+        Assert.Equal([new NodeId(3)], cluster[1].Replication.AwaitedMembers);
 
-        cluster.Rules = static state => state with { RulesNumber = 1, Outdated = [new NodeId(3)] };
+        cluster.Rules = static state => state with { ProtocolVersion = 1, Outdated = [new NodeId(3)] };
         cluster.JudgeAll();
         cluster.Settle();
 
         Assert.Equal(("a*", "a*"), (cluster[1].Notes.Text, cluster[2].Notes.Text));
-        Assert.Empty(cluster[1].Replication.Awaited);
+        Assert.Empty(cluster[1].Replication.AwaitedMembers);
     }
 }

@@ -26,7 +26,7 @@ public sealed class SizeTests(ITestOutputHelper output)
         table.Know(SpecText.Digest(specs), specs);
 
         var start = Stopwatch.GetTimestamp();
-        table.BeginView(new Place(1, 0), members, [], isClear: true);
+        table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
         output.WriteLine($"a view: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
 
         Assert.All(table.Entries, entry => Assert.NotNull(table.Placements[entry.Spec.Name].Target));

@@ -26,7 +26,7 @@ public sealed class StateTests
         new Operation.KeeperAnswers([]),
         new Operation.KeeperAnswers([new HeldResource(new NodeId(3), "web", 7, true), new HeldResource(new NodeId(3), "db", ulong.MaxValue, false)]),
         new Operation.ConfirmAbsence(new NodeId(3), 7, true),
-        new Operation.Stored(new Place(7, 9)),
+        new Operation.Stored(new LogPosition(7, 9)),
         new Operation.StartNumberUsed("web", 7, 9),
         new Operation.Away(10_000),
         new Operation.Seen(["web", "db"]),
@@ -35,9 +35,9 @@ public sealed class StateTests
         new Operation.KeeperLeaves(),
         new Operation.Means([new PowerMeans(new NodeId(2), true, false, "no route to it")]),
         new Operation.Shoot(new NodeId(2), 7, 20_000, true),
-        new Operation.ShotDone(new Place(1, 2), true, PowerAnswer.Off, true, "it is off"),
-        new Operation.ShotOver(new Place(1, 2)),
-        new Operation.ShotForgotten(new NodeId(2), new Place(1, 2)),
+        new Operation.ShotDone(new LogPosition(1, 2), true, PowerAnswer.Off, true, "it is off"),
+        new Operation.ShotOver(new LogPosition(1, 2)),
+        new Operation.ShotForgotten(new NodeId(2), new LogPosition(1, 2)),
         new Operation.CertainlyOff(new NodeId(2), 7, PowerProof.Watchdog, true),
         new Operation.SwitchedOn(new NodeId(2)),
         new Operation.SwitchPower(new NodeId(2), true),
@@ -74,7 +74,7 @@ public sealed class StateTests
         {
             var bytes = new byte[random.Next(3, 40)];   // two bytes can be an operation
             random.NextBytes(bytes);
-            table.Apply(new Place(1, 1000), new NodeId(2), bytes);
+            table.Apply(new LogPosition(1, 1000), new NodeId(2), bytes);
         }
 
         Assert.Equal(before, StateOf(table));
@@ -85,7 +85,7 @@ public sealed class StateTests
     {
         var state = RichState();
         var table = new FailoverNode(new NodeId(1), []);
-        var reader = new StateReader(state) { Rules = QuorumOptions.NewestRules };
+        var reader = new StateReader(state) { ProtocolVersion = QuorumOptions.NewestRules };
 
         ((ISmallTable)table).Read(ref reader);
 
@@ -99,7 +99,7 @@ public sealed class StateTests
         var state = RichState();
         for (var length = 0; length < state.Length; length++)
         {
-            var reader = new StateReader(state.AsSpan(0, length)) { Rules = QuorumOptions.NewestRules };
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = QuorumOptions.NewestRules };
 
             ((ISmallTable)new FailoverNode(new NodeId(1), [])).Read(ref reader);
 
@@ -115,7 +115,7 @@ public sealed class StateTests
         var before = StateOf(table);
         for (var length = 0; length < state.Length; length++)
         {
-            var reader = new StateReader(state.AsSpan(0, length)) { Rules = QuorumOptions.NewestRules };
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = QuorumOptions.NewestRules };
 
             table.Read(ref reader);
 
@@ -147,7 +147,7 @@ public sealed class StateTests
 
     private static byte[] StateOf(ISmallTable table)
     {
-        var writer = new StateWriter { Rules = QuorumOptions.NewestRules };
+        var writer = new StateWriter { ProtocolVersion = QuorumOptions.NewestRules };
         table.Write(writer);
         return writer.ToArray();
     }

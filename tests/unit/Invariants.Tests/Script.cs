@@ -59,7 +59,7 @@ internal sealed class Script
     public void Deliver(int node, RingId ring, ulong seq, int sender, ulong counter, ulong? hash = null)
     {
         var (sent, level) = _sent.GetValueOrDefault((sender, counter), (99UL, DeliveryLevel.Agreed));
-        var delivery = new Delivery(ring, new Seq(seq), 0, _names[sender].Node, _names[sender].Boot, counter, level, 0);
+        var delivery = new Delivery(ring, new Seq(seq), 0, _names[sender].Node, _names[sender].Incarnation, counter, level, 0);
         Checker.Delivered(node, Tick(), delivery, hash ?? sent, 10);
     }
 

@@ -79,7 +79,7 @@ public sealed class AllocationTests
                 receiver.OnDatagram(Now, link, sender, datagrams[at..Math.Min(datagrams.Length, at + segmentBytes)], this);
         }
 
-        public override void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame) => Received++;
+        public override void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received++;
     }
 
     private class Deaf : ILinkEffects
@@ -90,15 +90,15 @@ public sealed class AllocationTests
         {
         }
 
-        public virtual void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame)
+        public virtual void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
         {
         }
 
-        public void PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason)
+        public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason)
         {
         }
 
-        public void PeerRow(NodeId peer, BootId boot, NodeSet hears)
+        public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears)
         {
         }
 
@@ -110,7 +110,7 @@ public sealed class AllocationTests
         {
         }
 
-        public void Incompatible(NodeId peer, string mine, string theirs)
+        public void Incompatible(NodeId peer, string local, string remote)
         {
         }
     }

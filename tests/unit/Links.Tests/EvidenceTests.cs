@@ -42,7 +42,7 @@ public sealed class EvidenceTests
         using var cluster = Ring(2, 600);
         for (var i = 0; i < 10_000; i++) Send(cluster[2], One);
         cluster.Run(TimeSpan.FromSeconds(1));
-        var boot = cluster[2].Links.Boot;
+        var boot = cluster[2].Links.Incarnation;
         cluster[2].Links = new LinkLayer(TestCluster.Options() with { Nodes = cluster.Table, Self = Two }, boot, cluster.Ciphers, new Random(7));   // its counters are old
         cluster.Start(cluster[2]);
         cluster.Run(TimeSpan.FromSeconds(2));
@@ -238,7 +238,7 @@ public sealed class EvidenceTests
             cluster.Run(TimeSpan.FromSeconds(2));
         }
 
-        Assert.Equal([first.Boot, second.Boot, first.Boot], cluster[1].Changes.Where(change => change.Reason == PeerReason.Returned).Select(change => change.Boot));
+        Assert.Equal([first.Incarnation, second.Incarnation, first.Incarnation], cluster[1].Changes.Where(change => change.Reason == PeerReason.Returned).Select(change => change.Boot));
         Assert.Equal(PeerState.Reachable, Last(cluster[1], Two).State);
         var replayed = cluster[1].Links.Dropped(DropReason.Replay);
         cluster[1].Links.OnDatagram(cluster.Now, recorded.Link, Two, recorded.Bytes, cluster[1]);
@@ -249,14 +249,14 @@ public sealed class EvidenceTests
     public void A_new_boot_ends_the_old_incarnation_first()
     {
         using var cluster = new TestCluster(2).Settle();
-        var old = cluster[2].Links.Boot;
+        var old = cluster[2].Links.Incarnation;
         cluster[1].Changes.Clear();
 
         cluster.Restart(cluster[2]);
         cluster.Run(TimeSpan.FromMilliseconds(50));
 
         Assert.Equal(
-            [(old, PeerState.Dead, PeerReason.Restarted), (cluster[2].Links.Boot, PeerState.OneWay, PeerReason.Handshake), (cluster[2].Links.Boot, PeerState.Reachable, PeerReason.Heard)],
+            [(old, PeerState.Dead, PeerReason.Restarted), (cluster[2].Links.Incarnation, PeerState.OneWay, PeerReason.Handshake), (cluster[2].Links.Incarnation, PeerState.Reachable, PeerReason.Heard)],
             cluster[1].Changes.Select(change => (change.Boot, change.State, change.Reason)));
     }
 

@@ -51,7 +51,7 @@ public sealed class HandshakeTests
         var body = new byte[HandshakeBody.Bytes];
         var message = new HandshakeBody(
             HandshakeKind.Challenge, new BodyTarget(new NodeId(0x0102), 0x1112131415161718, new LinkId(3)), 1, 2, SealAlgorithm.ChaCha20Poly1305,
-            new BootId(0x2122232425262728, 0x3132333435363738), 0x4142434445464748,
+            new IncarnationId(0x2122232425262728, 0x3132333435363738), 0x4142434445464748,
             new ChallengeBits(0x5152535455565758, 0x6162636465666768), new ChallengeBits(0x7172737475767778, 0x8182838485868788))
         { RingDigest = 0x9192939495969798 };
 
@@ -63,7 +63,7 @@ public sealed class HandshakeTests
             Convert.ToHexStringLower(body));
         Assert.True(HandshakeBody.TryRead(body, out var read));
         Assert.Equal(message, read);
-        Assert.Equal("0.1.0", HandshakeBody.Product(body));
+        Assert.Equal("0.1.0", HandshakeBody.ReadProductVersion(body));
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class HandshakeTests
         var body = new byte[HandshakeBody.Bytes];
         (default(HandshakeBody) with { VersionMax = 2, RingDigest = ulong.MaxValue }).Write(body, HandshakeBody.EncodeProduct("0.1.0-a.name.of.more.than.23"));
 
-        Assert.Equal("0.1.0-a.name.of.more.th", HandshakeBody.Product(body));
+        Assert.Equal("0.1.0-a.name.of.more.th", HandshakeBody.ReadProductVersion(body));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class HandshakeTests
         var body = new byte[HandshakeBody.Bytes];
         default(HandshakeBody).Write(body, [0x1b, (byte)'[', (byte)'2', (byte)'J', 0xff, (byte)'x']);
 
-        Assert.Equal("?[2J?x", HandshakeBody.Product(body));
+        Assert.Equal("?[2J?x", HandshakeBody.ReadProductVersion(body));
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class HandshakeTests
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: true));
         cluster.Recording = [];
         cluster.Settle();
-        var boot = cluster[1].Links.Boot;
+        var boot = cluster[1].Links.Incarnation;
         byte[] bootBytes = [.. BitConverter.GetBytes(boot.Low), .. BitConverter.GetBytes(boot.High)];
         var hello = cluster.Recording.First(packet => packet.From == new NodeId(1) && packet.Bytes[1] == 0).Bytes;
         var heartbeat = cluster.Recording.First(packet => packet.From == new NodeId(1) && packet.Bytes[1] == 1).Bytes;
@@ -100,7 +100,7 @@ public sealed class HandshakeTests
 
         Assert.Equal(1, helloBody[0]);
         Assert.Equal(bootBytes, helloBody[15..31]);
-        Assert.Equal((byte)BodyKind.NamedHeartbeat, heartbeatBody[0]);
+        Assert.Equal((byte)BodyKind.HeartbeatWithIds, heartbeatBody[0]);
         Assert.Equal(2, heartbeatBody[1]); // target: node 2
     }
 
@@ -127,8 +127,8 @@ public sealed class HandshakeTests
         using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.Key(1))], "test", new AesGcmSuite());
         var keys = new[]
         {
-            ring.Traffic(0, new NodeId(1), new BootId(1, 1), new LinkId(0), SealAlgorithm.AesGcm), ring.Traffic(0, new NodeId(1), new BootId(1, 1), new LinkId(1), SealAlgorithm.AesGcm),
-            ring.Traffic(0, new NodeId(2), new BootId(1, 1), new LinkId(0), SealAlgorithm.AesGcm), ring.Traffic(0, new NodeId(1), new BootId(2, 1), new LinkId(0), SealAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(0), SealAlgorithm.AesGcm), ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(1), SealAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(2), new IncarnationId(1, 1), new LinkId(0), SealAlgorithm.AesGcm), ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(2, 1), new LinkId(0), SealAlgorithm.AesGcm),
         };
         var seals = keys.Select(cipher =>
         {
@@ -157,7 +157,7 @@ public sealed class HandshakeTests
         var nonce = new byte[WireHeader.NonceBytes];
         WireHeader.Read(packet.Bytes).WriteNonce(nonce);
         var body = new byte[packet.Bytes.Length - WireHeader.Overhead];
-        Assert.True(ring.Handshake(0).TryOpen(nonce, packet.Bytes.AsSpan(0, WireHeader.Bytes), packet.Bytes.AsSpan(WireHeader.Bytes), body));
+        Assert.True(ring.HandshakeCipher(0).TryOpen(nonce, packet.Bytes.AsSpan(0, WireHeader.Bytes), packet.Bytes.AsSpan(WireHeader.Bytes), body));
         return body[0] == (byte)HandshakeKind.Hello;
     }
 

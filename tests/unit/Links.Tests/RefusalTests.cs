@@ -172,10 +172,10 @@ public sealed class RefusalTests
 
     private static byte[] Bits(TestCluster cluster, NodeSet row)
     {
-        var body = new byte[1 + BodyTarget.Bytes + Report.Bytes];
+        var body = new byte[1 + BodyTarget.Bytes + ConnectivityReport.Bytes];
         body[0] = (byte)BodyKind.Heartbeat;
-        new BodyTarget(One, cluster[1].Links.Boot.Short, A).Write(body.AsSpan(1));
-        new Report(99, true, 1, row, 1, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
+        new BodyTarget(One, cluster[1].Links.Incarnation.Short, A).Write(body.AsSpan(1));
+        new ConnectivityReport(99, true, 1, row, 1, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
         return body;
     }
 
@@ -415,7 +415,7 @@ public sealed class RefusalTests
             random.NextBytes(body);
             body[0] = (byte)random.Next(12);
             if (body[0] == (byte)BodyKind.Leaving) body[0] = 0;
-            if (body.Length > 12 && random.Next(4) != 0) new BodyTarget(One, cluster[1].Links.Boot.Short, A).Write(body.AsSpan(1));
+            if (body.Length > 12 && random.Next(4) != 0) new BodyTarget(One, cluster[1].Links.Incarnation.Short, A).Write(body.AsSpan(1));
             cluster[1].Links.OnDatagram(cluster.Now, A, Two, forger.Seal(body), cluster[1]);
             if (i % 1000 == 0) cluster.Run(TimeSpan.FromMilliseconds(1));
         }
@@ -487,16 +487,16 @@ public sealed class RefusalTests
     private sealed class Forger
     {
         private readonly NodeId _sender;
-        private readonly BootId _boot;
+        private readonly IncarnationId _boot;
         private readonly ICipher _cipher;
         private ulong _counter = 1_000_000;
 
         public Forger(TestCluster cluster, NodeId sender)
         {
             _sender = sender;
-            _boot = cluster[sender.Value].Links.Boot;
+            _boot = cluster[sender.Value].Links.Incarnation;
             using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.Key(1))], "test", new KeyedHashSuite());
-            _cipher = ring.Traffic(0, sender, _boot, A, SealAlgorithm.AesGcm);
+            _cipher = ring.CreateTrafficCipher(0, sender, _boot, A, SealAlgorithm.AesGcm);
         }
 
         public byte[] Seal(ReadOnlySpan<byte> body)

@@ -17,7 +17,7 @@ public sealed class SendTests
 
         Assert.Equal(frame, Assert.Single(cluster[2].Received).Frame);
         Assert.Equal(frame, Assert.Single(cluster[3].Received).Frame);
-        Assert.Equal(cluster[1].Links.Boot, cluster[3].Received[0].Boot);
+        Assert.Equal(cluster[1].Links.Incarnation, cluster[3].Received[0].Boot);
         Assert.Empty(cluster[1].Received);
     }
 

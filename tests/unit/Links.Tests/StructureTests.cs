@@ -30,7 +30,7 @@ public sealed class StructureTests
         Add(reassembly, 1, 0, frame, out _);
         for (uint number = 2; number <= 5; number++) Add(reassembly, number, 0, frame, out _);
 
-        Assert.Equal(Reassembly.Outcome.Refused, Add(reassembly, 1, 1, frame, out _));
+        Assert.Equal(Reassembly.Outcome.Rejected, Add(reassembly, 1, 1, frame, out _));
         Assert.Equal(Reassembly.Outcome.Complete, Add(reassembly, 5, 1, frame, out _));
     }
 
@@ -40,7 +40,7 @@ public sealed class StructureTests
         var reassembly = new Reassembly();
         reassembly.Add(new FragmentHeader(1, 0, 2, 200, 100), new byte[100], out _);
 
-        Assert.Equal(Reassembly.Outcome.Refused, reassembly.Add(new FragmentHeader(1, 1, 2, 199, 100), new byte[99], out _));
+        Assert.Equal(Reassembly.Outcome.Rejected, reassembly.Add(new FragmentHeader(1, 1, 2, 199, 100), new byte[99], out _));
     }
 
     [Fact]

@@ -22,9 +22,9 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public Instant Now => cluster.Now;
 
-    public List<(Instant At, NodeId From, BootId Boot, byte[] Frame)> Received { get; } = [];
+    public List<(Instant At, NodeId From, IncarnationId Boot, byte[] Frame)> Received { get; } = [];
 
-    public List<(Instant At, NodeId Peer, BootId Boot, PeerState State, PeerReason Reason)> Changes { get; } = [];
+    public List<(Instant At, NodeId Peer, IncarnationId Boot, PeerState State, PeerReason Reason)> Changes { get; } = [];
 
     public List<(Instant At, NodeId Peer, LinkId Link, LinkState State)> LinkChanges { get; } = [];
 
@@ -50,19 +50,19 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
         cluster.Carry(this, link, targets, datagrams, segmentBytes);
     }
 
-    public void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame) => Received.Add((cluster.Now, from, boot, frame.ToArray()));
+    public void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received.Add((cluster.Now, from, incarnation, frame.ToArray()));
 
-    public void PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason) => Changes.Add((cluster.Now, peer, boot, state, reason));
+    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason) => Changes.Add((cluster.Now, peer, incarnation, state, reason));
 
-    public void PeerRow(NodeId peer, BootId boot, NodeSet hears) => Rows.Add((peer, hears));
+    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears) => Rows.Add((peer, hears));
 
     public void LinkChanged(NodeId peer, LinkId link, LinkState state) => LinkChanges.Add((cluster.Now, peer, link, state));
 
     public void FrameLimitChanged(int frameBytesMax) => FrameLimits.Add(frameBytesMax);
 
-    public void Incompatible(NodeId peer, string mine, string theirs) => Incompatibles.Add((cluster.Now, peer, mine, theirs));
+    public void Incompatible(NodeId peer, string local, string remote) => Incompatibles.Add((cluster.Now, peer, local, remote));
 
-    public PeerStatus Peer(int node) => Links.Describe(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
+    public PeerStatus Peer(int node) => Links.GetStatus(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }
 
 /// <summary>Two to sixteen link layers on virtual time and a network that a test can cut, narrow, delay, record and lose packets on.</summary>
@@ -188,7 +188,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
                 Carried++;
                 Recording?.Add(packet);
                 if (Drops(packet) || (Loss > 0 && _random.NextDouble() < Loss)) continue;
-                After(Delay, () => Arrive(packet));
+                Schedule(Delay, () => Arrive(packet));
             }
         }
     }
@@ -198,11 +198,11 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         foreach (var node in Nodes) node.Links.Dispose();
     }
 
-    protected override void Happen(Action what) => what();
+    protected override void RunEvent(Action scheduledEvent) => scheduledEvent();
 
     private void Create(TestNode node, LinkOptions options)
     {
-        var boot = new BootId((ulong)_random.NextInt64(), (ulong)++_boots << 32 | node.Id.Value);
+        var boot = new IncarnationId((ulong)_random.NextInt64(), (ulong)++_boots << 32 | node.Id.Value);
         node.Table = options.Nodes;
         node.Links = new LinkLayer(options with { Self = node.Id }, boot, Ciphers, new Random(_random.Next()));
     }
@@ -212,7 +212,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         var node = this[packet.To.Value];
         if (node.IsFrozen) return;
         if (node.IsRunning) Inject(packet);
-        else if (!Drops(packet with { From = packet.To, To = packet.From })) After(Delay, () => Hint(packet.From, packet.To));
+        else if (!Drops(packet with { From = packet.To, To = packet.From })) Schedule(Delay, () => Hint(packet.From, packet.To));
     }
 
     private void Hint(NodeId to, NodeId gone)

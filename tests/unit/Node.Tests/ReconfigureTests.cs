@@ -77,7 +77,7 @@ public sealed class ReconfigureTests
 
         AssertNothingIsLost(cluster, 2, 3, 4);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Joined)));
-        Assert.Equal((3, 4), (cluster[2].Core.Links.Describe(cluster.Now).Count + 1, cluster[3].Core.Links.Describe(cluster.Now).Count + 1));
+        Assert.Equal((3, 4), (cluster[2].Core.Links.GetStatus(cluster.Now).Count + 1, cluster[3].Core.Links.GetStatus(cluster.Now).Count + 1));
     }
 
     [Fact]
@@ -116,7 +116,7 @@ public sealed class ReconfigureTests
         Assert.All(numbers, number => Assert.Equal(cluster.Sent, cluster[number].Delivered.Count));
         Assert.All(numbers, number => Assert.Equal(cluster[numbers[0]].Delivered, cluster[number].Delivered));
         Assert.All(numbers, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Left)));
-        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].Facts, fact => fact is NodeFact.Ring { Fact: TotemFact.HeldOut or TotemFact.Malformed } or NodeFact.Incompatible));
+        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].Facts, fact => fact is NodeLogEvent.Ring { Event: TotemLogEvent.HeldOut or TotemLogEvent.Malformed } or NodeLogEvent.Incompatible));
     }
 
     private static NodeTable TableOf(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
@@ -159,7 +159,7 @@ public sealed class ReconfigureTests
 
         public List<int> Delivered { get; } = [];
 
-        public List<NodeFact> Facts { get; } = [];
+        public List<NodeLogEvent> Facts { get; } = [];
 
         private LinkOptions Links => new() { ClusterName = "test", Nodes = Table, Self = Id, Keys = [new ClusterKey(1, true, new byte[32])], ConfigurationDigest = (ulong)Table.Count };
 
@@ -187,7 +187,7 @@ public sealed class ReconfigureTests
 
         public void InstallView(View view) => Views.Add(view);
 
-        public void Fact(NodeFact fact) => Facts.Add(fact);
+        public void LogEvent(NodeLogEvent nodeEvent) => Facts.Add(nodeEvent);
 
         public override void Left() => IsUp = false;
 

@@ -38,7 +38,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public List<View> Views { get; } = [];
 
-    public List<NodeFact> Facts { get; } = [];
+    public List<NodeLogEvent> Facts { get; } = [];
 
     public long Delivered { get; private set; }
 
@@ -87,5 +87,5 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public override void DiscardReceived() => Discards++;
 
-    public void Fact(NodeFact fact) => Facts.Add(fact);
+    public void LogEvent(NodeLogEvent nodeEvent) => Facts.Add(nodeEvent);
 }

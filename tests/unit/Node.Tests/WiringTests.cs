@@ -23,7 +23,7 @@ public sealed class WiringTests : IDisposable
         wiring.DrainControl();
 
         Assert.Equal(0, wiring.WaitingControl);
-        Assert.InRange(totem.QueuedBytes, Wiring.ProgramBytesMax, Wiring.ProgramBytesMax + payload.Length + 100);
+        Assert.InRange(totem.QueuedBytes, Wiring.ClientQueueBytesMax, Wiring.ClientQueueBytesMax + payload.Length + 100);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class WiringTests : IDisposable
 
         void Install(ulong sequence)
         {
-            var view = new View(ViewId.Regular(new RingId(here.Node, sequence, here.Boot)), [here, there], null, sequence == 1 ? [here, there] : [there], []);
+            var view = new View(ViewId.Regular(new RingId(here.Node, sequence, here.Incarnation)), [here, there], null, sequence == 1 ? [here, there] : [there], []);
             ((ITotemEffects)wiring).InstallView(view);
             wiring.DrainControl();
         }
@@ -58,14 +58,14 @@ public sealed class WiringTests : IDisposable
     {
         var (self, other) = (cluster.Table[0], cluster.Table[1]);
         ViewMember here = new(self, 1000), there = new(other, 1001);
-        var boot = new BootId(1, here.Boot);
+        var boot = new IncarnationId(1, here.Incarnation);
         _links = new LinkLayer(new LinkOptions { ClusterName = "test", Nodes = cluster.Table, Self = self, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] }, boot, new AesGcmSuite(), new Random(1));
         var totem = new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, boot.Short, 0, 2048, _links.FrameBytesMax);
         var quorum = new QuorumNode(new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, boot.Short, null);
         var resources = new ResourceReplica(new ReplicationOptions { Self = self }, boot.Short, [], null, null);
-        Replica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, PieceBytes = 1000 }, boot.Short, resources.Failover, 1 << 20)];
+        Replica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, boot.Short, resources.Failover, 1 << 20)];
         var wiring = new Wiring(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
-        wiring.Begin(default, cluster.Nodes[0]);
+        wiring.BeginInput(default, cluster.Nodes[0]);
         foreach (var replica in replicas) replica.Start(default, wiring);
         totem.Start(default, wiring);
         return ([here, there], totem, wiring);

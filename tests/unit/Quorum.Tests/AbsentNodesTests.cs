@@ -124,13 +124,13 @@ public sealed class AbsentNodesTests
     [Fact]
     public void A_cluster_that_began_anew_numbers_its_terms_behind_those_that_the_witness_has_seen()
     {
-        const ulong Seen = 5UL << QuorumTerms.NumberBitsOfGrant;
+        const ulong Seen = 5UL << VotingConfiguration.GrantNumberShift;
         var world = Pair();
 
-        world.Nodes[0].Core!.OnWitnessTerms(Seen, world.Nodes[0]);
+        world.Nodes[0].Core!.OnWitnessVotingNumber(Seen, world.Nodes[0]);
         world.Quiesce();
 
-        Assert.All(world.Nodes, node => Assert.True(node.Durable!.Terms.Counter > Seen, $"{node.Durable.Terms.Counter}"));   // it refuses its votes to older ones
+        Assert.All(world.Nodes, node => Assert.True(node.Durable!.Voting.Number > Seen, $"{node.Durable.Voting.Number}"));   // it refuses its votes to older ones
     }
 
     /// <summary>A power cut of both, of which one is back first.</summary>
@@ -151,18 +151,18 @@ public sealed class AbsentNodesTests
         var world = Pair();
         world.Views([1], [2]);
         var node = world.Nodes[0];
-        var answer = new WitnessAnswer(node.Log!.Id, true, 2, "chosen") { Until = world.Now + TimeSpan.FromSeconds(70) };
+        var answer = new WitnessResponse(node.Log!.Id, true, 2, "chosen") { Until = world.Now + TimeSpan.FromSeconds(70) };
         node.Core!.OnWitness(world.Now, answer, node);
         world.Quiesce();   // 60 s
-        Assert.Equal((true, answer.Until), (node.Core.State.IsQuorate, node.Core.VotesEnd));
+        Assert.Equal((true, answer.Until), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
 
         node.Core.OnWitness(world.Now, answer with { Until = world.Now + TimeSpan.FromSeconds(70) }, node);
         world.Quiesce();
         Assert.True(node.Core.State.IsQuorate);
-        Assert.Equal(node.Core.VotesEnd, node.Core.NextDeadline);
+        Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.NextDeadline);
 
         node.Core.OnRingConfirmed(node.Log.Id, world.Now + TimeSpan.FromSeconds(9));
-        Assert.Equal(node.Core.VotesEnd, node.Core.State.Lease!.QuorateUntil);   // no lease outlives the grant
+        Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.State.Lease!.QuorateUntil);   // no lease outlives the grant
 
         world.Quiesce();
         Assert.False(node.Core.State.IsQuorate);
@@ -181,7 +181,7 @@ public sealed class AbsentNodesTests
         world.Start(world.Nodes[2]);
         world.Views([1, 3], [2]);
         world.ReadFiles();
-        Assert.Equal(3, world.Nodes[0].Core!.Configuration.InForce.Rules.Voters.Count);
+        Assert.Equal(3, world.Nodes[0].Core!.Configuration.Active.Options.Voters.Count);
         return world;
     }
 

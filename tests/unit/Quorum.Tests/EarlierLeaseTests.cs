@@ -16,7 +16,7 @@ public sealed class EarlierLeaseTests
         world.Views([1, 2, 3]);
         world.Quiesce();
         foreach (var node in world.Nodes) node.Read(Of(node.Id, Shorter));
-        while (world.Nodes.Any(static node => node.Core!.Configuration.InForce.Rules.Lease != Shorter))
+        while (world.Nodes.Any(static node => node.Core!.Configuration.Active.Options.Lease != Shorter))
         {
             foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
         }

@@ -100,7 +100,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
             for (var step = 0; step < steps; step++) world.Step();
             if (random.Next(3) == 0) world.Quiesce();
-            seen.UnionWith(world.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Terms.Electorate!.GetHashCode()));   // written since its first start
+            seen.UnionWith(world.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // written since its first start
         }
 
         foreach (var node in world.Nodes)
@@ -115,8 +115,8 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         foreach (var node in world.Nodes)
         {
             var (state, configuration) = (node.Core!.State, node.Core.Configuration);
-            if (state.IsQuorate && configuration is { Waits: "", Coming.Count: 0 } && configuration.InForce == new Electorate(newest, "")) continue;
-            throw new BrokenPromiseException($"all nodes are together with one file, and node {node.Id} says: {state.IsQuorate} {state.Reason}; {configuration.Waits}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsQuorate && configuration is { WaitReason: "", Upcoming.Count: 0 } && configuration.Active == new VoterSet(newest, "")) continue;
+            throw new BrokenPromiseException($"all nodes are together with one file, and node {node.Id} says: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
         }
 
         return (world, seen.Count - 1);
@@ -160,15 +160,15 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             foreach (var node in world.Running.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
             {
                 Nodes.Remove(node.Id);
-                FileInForce = node.Core!.Configuration.InForce.Rules;
+                FileInForce = node.Core!.Configuration.Active.Options;
             }
         }
 
         /// <summary>Who has forgotten the newest terms, or has missed them, is cut off from those who know them: together they may look like a cluster of earlier days.</summary>
         public static HistoryNode[][] Apart(HistoryWorld world)
         {
-            var newest = world.Running.Select(static node => node.Durable?.Terms.Counter).Max();
-            return [.. world.Running.GroupBy(node => node.Durable?.Terms.Counter == newest).Select(static group => group.ToArray())];
+            var newest = world.Running.Select(static node => node.Durable?.Voting.Number).Max();
+            return [.. world.Running.GroupBy(node => node.Durable?.Voting.Number == newest).Select(static group => group.ToArray())];
         }
 
         public bool Loses(HistoryNode node, Random random)

@@ -64,12 +64,12 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     /// <summary>How often it wanted a new ring.</summary>
     public int BegunAnew { get; private set; }
 
-    void IQuorumEffects.BeginAnew() => BegunAnew++;
+    void IQuorumEffects.ReformRing() => BegunAnew++;
 
     public void Start(QuorumOptions options, ulong boot)
     {
         HadNoRecord = Durable is null;
-        (Boot, Core) = (boot, new QuorumNode(options with { KnowsRules = KnowsRules }, boot, Durable));
+        (Boot, Core) = (boot, new QuorumNode(options with { SupportedProtocolVersion = KnowsRules }, boot, Durable));
         (Log, Received, Delivered, Next, _view, SaidGoodbye, HoldsGrant) = (null, 0, 0, null, null, false, false);
         _queue.Clear();
         Done.Clear();
@@ -87,7 +87,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     {
         if (Core is null) return;
         world.Note($"{Id}: asks for {change}");
-        Core.Change(world.Now, change, (ulong)++Asked, this);
+        Core.RequestChange(world.Now, change, (ulong)++Asked, this);
     }
 
     /// <summary>Its daemon reads a file again.</summary>
@@ -95,7 +95,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     {
         if (Core is null) return;
         world.Note($"{Id}: reads a file with {string.Join(' ', options.Voters)}");
-        Core.OnFileRead(world.Now, new Electorate(options, ""), "", this);
+        Core.OnFileRead(world.Now, new VoterSet(options, ""), "", this);
     }
 
     /// <summary>The token is here: one queued message gets its place, behind all that were ordered before.</summary>
@@ -176,11 +176,11 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public void Changed(QuorumState state)
     {
-        (WaitsBy, Verdicts) = (state.WaitsBy, Verdicts + 1);
+        (WaitsBy, Verdicts) = (state.LongestLeases, Verdicts + 1);
         world.OnChanged(this, state);
     }
 
-    public void DetailsChanged(QuorumState state) => WaitsBy = state.WaitsBy;
+    public void DetailsChanged(QuorumState state) => WaitsBy = state.LongestLeases;
 
     public void Persist(QuorumRecord record) => _writes.Enqueue(record);
 

@@ -112,7 +112,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     /// <summary>Puts another version on a machine. An older one refuses a state directory in which numbered rules are, so that one has to stay.</summary>
-    private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { RulesNumber: > 0 } ? QuorumOptions.NewestRules : knowsRules;
+    private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { HighestProtocolVersion: > 0 } ? QuorumOptions.NewestRules : knowsRules;
 
     private static void AskForChange(HistoryWorld world, Setting setting, Random random)
     {
@@ -151,8 +151,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
             var state = node.Core!.State;
             if (state.IsSynchronizing) throw new BrokenPromiseException($"node {node.Id} synchronizes for ever\n{string.Join('\n', world.Trace.TakeLast(40))}");
             if (!setting.Overrides && !state.IsQuorate && !world.HasWitness) throw new BrokenPromiseException($"all nodes are together, and node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
-            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Terms.Out.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has unfinished terms: {node.Durable}");
-            if (state.IsQuorate && state is not { RulesNumber: QuorumOptions.NewestRules, Outdated.Count: 0, RulesAwait.Count: 0 }) throw new BrokenPromiseException($"all nodes know the newest rules, and node {node.Id} goes by {state.RulesNumber}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has unfinished terms: {node.Durable}");
+            if (state.IsQuorate && state is not { ProtocolVersion: QuorumOptions.NewestRules, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes know the newest rules, and node {node.Id} goes by {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
             if (node.Done.Count != node.Asked) throw new BrokenPromiseException($"node {node.Id} asked for {node.Asked} changes, {node.Done.Count} ended\n{string.Join('\n', world.Trace.TakeLast(60))}");
         }
     }

@@ -63,13 +63,13 @@ internal sealed class HistoryWorld
     public void Start(HistoryNode node)
     {
         node.Start(_options(node.Id), ++_boot);
-        Note($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} terms {node.Durable.Terms.Counter}")}, file {string.Join(' ', _options(node.Id).Voters)}");
+        Note($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} terms {node.Durable.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
     }
 
     public void Stop(HistoryNode node, bool losesDisk)
     {
         node.Stop(losesDisk);
-        if (Nodes.All(static other => other.Durable is not { RulesNumber: > 0 })) _rulesInForce = 0;   // nobody is left who could know
+        if (Nodes.All(static other => other.Durable is not { HighestProtocolVersion: > 0 })) _rulesInForce = 0;   // nobody is left who could know
         Note($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
     }
 
@@ -183,7 +183,7 @@ internal sealed class HistoryWorld
     {
         foreach (var node in Running) node.Read(_options(node.Id));
         Quiesce();
-        foreach (var node in Running) node.Core!.OnWitnessTerms(TermsOf(node), node);
+        foreach (var node in Running) node.Core!.OnWitnessVotingNumber(TermsOf(node), node);
         Quiesce();
     }
 
@@ -194,7 +194,7 @@ internal sealed class HistoryWorld
     public void Grant(int id, ulong number, ulong? elsewhere = null)
     {
         var node = Nodes[id - 1];
-        node.Core!.OnWitness(Now, new WitnessAnswer(node.Log!.Id, true, number, "chosen") { Elsewhere = elsewhere }, node);
+        node.Core!.OnWitness(Now, new WitnessResponse(node.Log!.Id, true, number, "chosen") { LastGrantElsewhere = elsewhere }, node);
         Quiesce();
     }
 
@@ -203,7 +203,7 @@ internal sealed class HistoryWorld
     {
         var state = node.Core!.State;
         if (node.Log is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
-        var verdict = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, rules {state.RulesNumber} {state.AreRulesComing} without {string.Join(',', state.Outdated)}";
+        var verdict = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, rules {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.Outdated)}";
         if (_verdicts.TryAdd((log.Id, node.Delivered), verdict)) return;
         var other = _verdicts[(log.Id, node.Delivered)];
         if (other != verdict) Break($"I32: in ring {log.Id} at place {node.Delivered} node {node.Id} says '{verdict}', another '{other}'");
@@ -213,14 +213,14 @@ internal sealed class HistoryWorld
     public void OnChanged(HistoryNode node, QuorumState state)
     {
         Note($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
-        if (state is { IsQuorate: true, IsSynchronizing: false, AreRulesComing: false })
+        if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
         {
-            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _rulesInForce = Math.Min(_rulesInForce, state.RulesNumber);   // everybody who counted has forgotten it: that is a new cluster
-            if (ChecksUniqueness && state.RulesNumber < _rulesInForce) Break($"node {node.Id} decides by rules {state.RulesNumber}, after others went by {_rulesInForce}");
+            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _rulesInForce = Math.Min(_rulesInForce, state.ProtocolVersion);   // everybody who counted has forgotten it: that is a new cluster
+            if (ChecksUniqueness && state.ProtocolVersion < _rulesInForce) Break($"node {node.Id} decides by rules {state.ProtocolVersion}, after others went by {_rulesInForce}");
             if (state.Outdated.Contains(node.Id)) Break($"node {node.Id} decides by rules that it does not know");
-            if (!_rulesShown.TryGetValue((state.View!.Id.Ring, state.RulesNumber), out var shown)) _rulesShown[(state.View.Id.Ring, state.RulesNumber)] = shown = [];
+            if (!_rulesShown.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var shown)) _rulesShown[(state.View.Id.Ring, state.ProtocolVersion)] = shown = [];
             shown.Add(node.Id);
-            if (state.View.Members.All(member => shown.Contains(member.Node))) _rulesInForce = Math.Max(_rulesInForce, state.RulesNumber);
+            if (state.View.Members.All(member => shown.Contains(member.Node))) _rulesInForce = Math.Max(_rulesInForce, state.ProtocolVersion);
         }
 
         if (!state.IsQuorate || state.View is not { } view || !_primaries.TryAdd(view.Id.Ring, view.Id.Ring)) return;
@@ -254,17 +254,17 @@ internal sealed class HistoryWorld
         {
             if (_random.Next(3) != 0) continue;
             _witnessTerms = Math.Max(_witnessTerms, TermsOf(node));
-            node.Core!.OnWitnessTerms(_witnessTerms, node);
+            node.Core!.OnWitnessVotingNumber(_witnessTerms, node);
             var isFree = Running.All(other => other.Log == node.Log || !(other.Core!.State.WitnessGranted || other.HoldsGrant || other.HasWitnessUnderWay));
             var isCurrent = Running.Any(other => other.Log == node.Log && TermsOf(other) >= _witnessTerms);
             var grants = isFree && isCurrent && _random.Next(4) != 0;
             if (grants && _chosenByWitness != node.Log?.Id) (_chosenByWitness, _grants) = (node.Log?.Id, _grants + 1);
             node.HoldsGrant = grants;
-            node.Core.OnWitness(Now, grants ? new WitnessAnswer(node.Log?.Id ?? RingId.None, true, _grants, "chosen") : null, node);
+            node.Core.OnWitness(Now, grants ? new WitnessResponse(node.Log?.Id ?? RingId.None, true, _grants, "chosen") : null, node);
         }
     }
 
-    private static ulong TermsOf(HistoryNode node) => node.Durable is { } record ? record.Pending.Select(terms => terms.Counter).Append(record.Terms.Counter).Max() : 0;
+    private static ulong TermsOf(HistoryNode node) => node.Durable is { } record ? record.Pending.Select(terms => terms.Number).Append(record.Voting.Number).Max() : 0;
 
     private void Break(string what) => throw new BrokenPromiseException($"{what}\n{string.Join('\n', _trace.TakeLast(60))}");
 }

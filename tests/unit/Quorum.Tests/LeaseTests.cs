@@ -7,7 +7,7 @@ namespace Membership.Quorum.Tests;
 public sealed class LeaseTests
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(2200);
-    private static readonly TimeSpan Delay = Lease + (Lease / QuorumOptions.ClockMargin);
+    private static readonly TimeSpan Delay = Lease + (Lease / QuorumOptions.ClockDriftDivisor);
 
     private static HistoryWorld World(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
@@ -167,7 +167,7 @@ public sealed class LeaseTests
         var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         Views(world, [1], [2]);
         var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
         world.Quiesce();
         var first = LeaseOf(world, 1)!;
         node.Core.OnWitness(world.Now, null, node);
@@ -175,7 +175,7 @@ public sealed class LeaseTests
         Assert.Null(LeaseOf(world, 1));
 
         var at = world.Now;
-        node.Core.OnWitness(world.Now, new WitnessAnswer(node.Log.Id, true, 2, "chosen again"), node);
+        node.Core.OnWitness(world.Now, new WitnessResponse(node.Log.Id, true, 2, "chosen again"), node);
         world.Quiesce();
 
         Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
@@ -188,7 +188,7 @@ public sealed class LeaseTests
         var world = World(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         Views(world, [1, 2], [3, 4]);
         var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
         world.Quiesce();
         Assert.NotNull(LeaseOf(world, 1));
 
@@ -205,7 +205,7 @@ public sealed class LeaseTests
         var world = World(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         Views(world, [1, 2], [3, 4]);
         var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
         world.Quiesce();
 
         node.Core.OnWitness(world.Now, null, node);
@@ -226,7 +226,7 @@ public sealed class LeaseTests
         Views(world, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
         foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [.. world.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
-        while (world.Nodes.Any(node => node.Core!.Configuration.InForce.Rules.Lease != shorter))
+        while (world.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != shorter))
         {
             foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
         }
@@ -236,7 +236,7 @@ public sealed class LeaseTests
         Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
 
         at = Views(world, [1, 2, 3]);   // the time that passes between two views is longer than any lease
-        Assert.Equal(at + shorter + (shorter / QuorumOptions.ClockMargin), LeaseOf(world, 3)!.ExclusiveFrom);
+        Assert.Equal(at + shorter + (shorter / QuorumOptions.ClockDriftDivisor), LeaseOf(world, 3)!.ExclusiveFrom);
     }
 
     [Fact]
@@ -246,7 +246,7 @@ public sealed class LeaseTests
         Views(world, [1, 2, 3]);
         var (told, longer) = (world.Nodes[0].Verdicts, Lease * 3);
         foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [.. world.Nodes.Select(each => new Voter(each.Id, 1))], Lease = longer });
-        while (world.Nodes.Any(node => node.Core!.Configuration.InForce.Rules.Lease != longer))
+        while (world.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != longer))
         {
             foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
         }
@@ -265,7 +265,7 @@ public sealed class LeaseTests
         foreach (var node in world.Nodes) node.Order();
         while (world.Nodes.Any(node => node.Deliver())) continue;
 
-        Assert.All(world.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.InForce.Rules.Lease));
+        Assert.All(world.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.Active.Options.Lease));
         var since = world.Now + TimeSpan.FromSeconds(10);
         Confirm(world, 1, since);
         Assert.Equal(since + shorter, LeaseOf(world, 1)!.QuorateUntil);

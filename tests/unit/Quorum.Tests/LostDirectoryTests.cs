@@ -31,7 +31,7 @@ public sealed class LostDirectoryTests
         Start(world, 4, 5);
         world.Views([2, 3, 4, 5]);
         world.ReadFiles();
-        Assert.All(world.Running, node => Assert.Equal(5, node.Core!.Configuration.InForce.Rules.Voters.Count));
+        Assert.All(world.Running, node => Assert.Equal(5, node.Core!.Configuration.Active.Options.Voters.Count));
 
         Stop(world, losesDisk: true, 2);
         world.Views([3, 4, 5]);
@@ -66,7 +66,7 @@ public sealed class LostDirectoryTests
         Start(world, 4, 5, 6, 7);
         world.Views([2, 3, 4, 5, 6, 7]);
         world.ReadFiles();
-        Assert.All(world.Running, node => Assert.Equal(7, node.Core!.Configuration.InForce.Rules.Voters.Count));
+        Assert.All(world.Running, node => Assert.Equal(7, node.Core!.Configuration.Active.Options.Voters.Count));
 
         Stop(world, losesDisk: true, 2, 3);
         world.Views([4, 5, 6, 7]);
@@ -103,7 +103,7 @@ public sealed class LostDirectoryTests
         world.Views([1, 2]);
 
         Assert.Empty(Quorate(world));
-        Assert.Equal("nothing is in force here yet, because this side has never had quorum; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.Waits);
+        Assert.Equal("nothing is in force here yet, because this side has never had quorum; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.WaitReason);
 
         files[2] = Of(1, 2);
         world.ReadFiles();
@@ -114,7 +114,7 @@ public sealed class LostDirectoryTests
         Start(world, 2);
         world.Views([1, 2]);
         Assert.Empty(Quorate(world));
-        Assert.Equal("node 2 has no record of the cluster, and counts when everybody is here whom a file names; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.Waits);
+        Assert.Equal("node 2 has no record of the cluster, and counts when everybody is here whom a file names; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.WaitReason);
     }
 
     /// <summary>On a node alone the expected votes were lowered by too little, and the others are back before that is corrected.</summary>

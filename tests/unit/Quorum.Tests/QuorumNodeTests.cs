@@ -384,7 +384,7 @@ public sealed class QuorumNodeTests
 
         Assert.Equal(3UL, world.Nodes[0].Durable!.HighestExpected);
         var smaller = new QuorumOptions { Self = One, Voters = [new(One, 1)], TrackExpectedVotes = true };
-        var verdict = QuorumRule.Decide(new QuorumQuestion(smaller, world.Nodes[0].Durable!, [new PresentNode(One, false, false, false)], false));
+        var verdict = QuorumRule.Decide(new QuorumInput(smaller, world.Nodes[0].Durable!, [new PresentNode(One, false, false, false)], false));
         Assert.Equal((false, 3UL), (verdict.IsQuorate, verdict.Expected));
     }
 
@@ -401,7 +401,7 @@ public sealed class QuorumNodeTests
         foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [new(One, 1), new(Two, 1), new(Three, 2)], TrackExpectedVotes = true });
         world.Quiesce();
 
-        Assert.Equal("", world.Nodes[0].Core!.Configuration.Waits);
+        Assert.Equal("", world.Nodes[0].Core!.Configuration.WaitReason);
         Assert.Equal((4UL, 4UL), (State(world, 1).Votes, State(world, 1).Expected));
     }
 
@@ -426,7 +426,7 @@ public sealed class QuorumNodeTests
         var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         Views(world, [1], [2]);
         var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(State(world, 1).View!.Id.Ring, true, 2, "chosen"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(State(world, 1).View!.Id.Ring, true, 2, "chosen"), node);
         world.Quiesce();
         Assert.True(State(world, 1).IsQuorate);
 
@@ -447,7 +447,7 @@ public sealed class QuorumNodeTests
         Views(world, [1, 2]);
         void Grant()
         {
-            world.Nodes[0].Core!.OnWitness(world.Now, new WitnessAnswer(State(world, 1).View!.Id.Ring, true, 2, "chosen"), world.Nodes[0]);
+            world.Nodes[0].Core!.OnWitness(world.Now, new WitnessResponse(State(world, 1).View!.Id.Ring, true, 2, "chosen"), world.Nodes[0]);
             world.Quiesce();
         }
 
@@ -456,12 +456,12 @@ public sealed class QuorumNodeTests
 
         foreach (var node in world.Nodes)
         {
-            var rules = node.Core!.Configuration.InForce.Rules;
-            node.Core.OnFileRead(world.Now, new Electorate(rules with { WitnessName = "b:1" }, ""), "", node);
+            var rules = node.Core!.Configuration.Active.Options;
+            node.Core.OnFileRead(world.Now, new VoterSet(rules with { WitnessName = "b:1" }, ""), "", node);
         }
 
         world.Quiesce();
-        Assert.Equal(("b:1", 2UL), (world.Nodes[0].Core!.Configuration.InForce.Rules.WitnessName, State(world, 1).Votes));
+        Assert.Equal(("b:1", 2UL), (world.Nodes[0].Core!.Configuration.Active.Options.WitnessName, State(world, 1).Votes));
 
         world.Nodes[0].Core!.OnWitness(world.Now, null, world.Nodes[0]);   // its session is over
         Grant();
@@ -475,7 +475,7 @@ public sealed class QuorumNodeTests
         Views(world, [1], [2]);
         foreach (var (node, grant) in new[] { (world.Nodes[0], 2UL), (world.Nodes[1], 3UL) })
         {
-            node.Core!.OnWitness(world.Now, new WitnessAnswer(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
+            node.Core!.OnWitness(world.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
             while (node.Order() | node.Deliver() | node.EndWrite()) { }
             node.Change(new QuorumChange.SetVotes(node.Id, 3));
             while (node.Order() | node.Deliver() | node.EndWrite()) { }   // the witness never hears of it
@@ -483,7 +483,7 @@ public sealed class QuorumNodeTests
             while (node.Order() | node.Deliver() | node.EndWrite()) { }
         }
 
-        Assert.NotEqual(world.Nodes[0].Durable!.Pending[^1].Counter, world.Nodes[1].Durable!.Pending[^1].Counter);
+        Assert.NotEqual(world.Nodes[0].Durable!.Pending[^1].Number, world.Nodes[1].Durable!.Pending[^1].Number);
     }
 
     [Fact]
@@ -492,20 +492,20 @@ public sealed class QuorumNodeTests
         var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         Views(world, [1], [2]);
         var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
         world.Quiesce();
         node.Change(new QuorumChange.SetVotes(node.Id, 3));
         world.Quiesce();
-        var number = Assert.Single(node.Durable!.Pending).Counter;
+        var number = Assert.Single(node.Durable!.Pending).Number;
 
-        node.Core.OnWitnessTerms(number - 1, node);
+        node.Core.OnWitnessVotingNumber(number - 1, node);
         world.Quiesce();
         Assert.Single(node.Durable!.Pending);
 
-        node.Core.OnWitnessTerms(number, node);
+        node.Core.OnWitnessVotingNumber(number, node);
         world.Quiesce();
         Assert.Empty(node.Durable!.Pending);
-        Assert.Equal(number, node.Durable.Terms.Counter);
+        Assert.Equal(number, node.Durable.Voting.Number);
     }
 
     [Fact]
@@ -515,10 +515,10 @@ public sealed class QuorumNodeTests
         Views(world, [1], [2]);
         var (node, ring) = (world.Nodes[0], world.Nodes[0].Log!.Id);
 
-        node.Core!.OnWitness(world.Now, new WitnessAnswer(RingId.None, true, 1, "of another ring"), node);
+        node.Core!.OnWitness(world.Now, new WitnessResponse(RingId.None, true, 1, "of another ring"), node);
         world.Quiesce();
         Assert.False(State(world, 1).IsQuorate);
-        node.Core.OnWitness(world.Now, new WitnessAnswer(ring, true, 2, "chosen"), node);
+        node.Core.OnWitness(world.Now, new WitnessResponse(ring, true, 2, "chosen"), node);
         world.Quiesce();
         Assert.Equal((true, true, 2UL), (State(world, 1).IsQuorate, State(world, 1).WitnessGranted, State(world, 1).Votes));
         node.Core.OnWitness(world.Now, null, node);
@@ -545,7 +545,7 @@ public sealed class QuorumNodeTests
             node.Core!.OnMessage(world.Now, new Delivery(ring, new Seq(1), 0, One, 1, 0, DeliveryLevel.Agreed, 1), payload, node);
         }
 
-        Assert.True(node.Core!.Malformed > 10_000);
+        Assert.True(node.Core!.MalformedCount > 10_000);
         Assert.Equal(before.Reason, State(world, 1).Reason);
     }
 
@@ -595,11 +595,11 @@ public sealed class QuorumNodeTests
         world.Nodes[0].Read(new QuorumOptions { Self = One, Voters = all });
         world.Quiesce();
         var waits = world.Nodes[0].Core!.Configuration;
-        Assert.Equal((1, 1), (waits.InForce.Rules.Voters.Count, waits.Coming.Count));
-        Assert.Equal("all files here say the same; by them those who are here have no quorum: 1 of 3 votes, need 2; nodes 2 and 3 are missing", waits.Waits);
+        Assert.Equal((1, 1), (waits.Active.Options.Voters.Count, waits.Upcoming.Count));
+        Assert.Equal("all files here say the same; by them those who are here have no quorum: 1 of 3 votes, need 2; nodes 2 and 3 are missing", waits.WaitReason);
 
         Views(world, [1, 2, 3]);
-        Assert.All(world.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.InForce.Rules.Voters.Count, node.Core.Configuration.Waits)));
+        Assert.All(world.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
         Views(world, [1], [2, 3]);
         Assert.Equal((false, true), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
     }
@@ -607,15 +607,15 @@ public sealed class QuorumNodeTests
     [Fact]
     public void A_record_survives_its_own_encoding_and_no_shorter_or_longer_one_is_taken()
     {
-        var electorate = new Electorate(new QuorumOptions { Self = default, Voters = [new(One, 1), new(Two, 1)] }, "the file");
-        var terms = new QuorumTerms(3, [new(One, 5), new(Three, 0)], [Two], 7, [One, Three]) { Electorate = electorate };
-        var record = new QuorumRecord(9, [One, Two], terms, [terms with { Counter = 4, Out = [] }], 11);
+        var electorate = new VoterSet(new QuorumOptions { Self = default, Voters = [new(One, 1), new(Two, 1)] }, "the file");
+        var terms = new VotingConfiguration(3, [new(One, 5), new(Three, 0)], [Two], 7, [One, Three]) { VoterSet = electorate };
+        var record = new QuorumRecord(9, [One, Two], terms, [terms with { Number = 4, Excluded = [] }], 11);
         var bytes = record.Encode();
 
         Assert.Equal(bytes, QuorumRecord.Decode(bytes)!.Encode());
-        Assert.Equal(electorate, QuorumRecord.Decode(bytes)!.Terms.Electorate);
+        Assert.Equal(electorate, QuorumRecord.Decode(bytes)!.Voting.VoterSet);
         var taken = Enumerable.Range(0, bytes.Length).Where(length => QuorumRecord.Decode(bytes.AsSpan(0, length)) is not null);
-        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(taken)))!.Terms.Electorate);   // as an older version wrote it
+        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(taken)))!.Voting.VoterSet);   // as an older version wrote it
         Assert.Null(QuorumRecord.Decode([.. bytes, 0]));
     }
 }

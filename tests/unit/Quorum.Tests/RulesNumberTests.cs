@@ -9,14 +9,14 @@ public sealed class RulesNumberTests
         var world = World(upgraded: 2);
 
         world.Views([1, 2, 3]);
-        Assert.All(world.Nodes, node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.RulesNumber)));
-        Assert.Equal([new(3)], world.Nodes[0].Core!.State.RulesAwait);
+        Assert.All(world.Nodes, node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
+        Assert.Equal([new(3)], world.Nodes[0].Core!.State.NodesBlockingUpgrade);
 
         Upgrade(world, 3);
         world.Views([1, 2]);
-        Assert.Equal((0u, 3), (world.Nodes[0].Core!.State.RulesNumber, Assert.Single(world.Nodes[0].Core!.State.RulesAwait).Value));
+        Assert.Equal((0u, 3), (world.Nodes[0].Core!.State.ProtocolVersion, Assert.Single(world.Nodes[0].Core!.State.NodesBlockingUpgrade).Value));
         world.Views([1, 2, 3]);
-        Assert.All(world.Nodes, node => Assert.Equal((QuorumOptions.NewestRules, 0), (node.Core!.State.RulesNumber, node.Core.State.RulesAwait.Count)));
+        Assert.All(world.Nodes, node => Assert.Equal((QuorumOptions.NewestRules, 0), (node.Core!.State.ProtocolVersion, node.Core.State.NodesBlockingUpgrade.Count)));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class RulesNumberTests
 
         world.Views([1, 2, 3]);
 
-        Assert.Equal(7u, world.Nodes[0].Core!.State.RulesNumber);
+        Assert.Equal(7u, world.Nodes[0].Core!.State.ProtocolVersion);
         Assert.False(world.Nodes[2].Core!.State.IsQuorate);
         Assert.Equal("node 1 goes by newer rules (7) than this daemon knows (1): upgrade this one", world.Nodes[2].Core!.State.Reason);
     }
@@ -101,9 +101,9 @@ public sealed class RulesNumberTests
         world.Views([1, 2, 3]);
         var newer = world.Nodes[0].Durable!;
 
-        Assert.Equal(older.Encode(), (older with { Terms = older.Terms with { RulesNumber = 0 } }).Encode());
-        Assert.Equal(QuorumOptions.NewestRules, QuorumRecord.Decode(newer.Encode())!.Terms.RulesNumber);
-        Assert.True(newer.Encode().Length > (newer with { Terms = newer.Terms with { RulesNumber = 0 } }).Encode().Length);
+        Assert.Equal(older.Encode(), (older with { Voting = older.Voting with { ProtocolVersion = 0 } }).Encode());
+        Assert.Equal(QuorumOptions.NewestRules, QuorumRecord.Decode(newer.Encode())!.Voting.ProtocolVersion);
+        Assert.True(newer.Encode().Length > (newer with { Voting = newer.Voting with { ProtocolVersion = 0 } }).Encode().Length);
     }
 
     /// <summary>Three nodes that have met before, the first ones with a version that knows numbered rules.</summary>
@@ -116,10 +116,10 @@ public sealed class RulesNumberTests
 
         for (var node = 1; node <= 3; node++) Upgrade(world, node);
         world.Views([1, 2, 3]);
-        Assert.All(world.Nodes, static node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.RulesNumber)));
+        Assert.All(world.Nodes, static node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
 
         Assert.Null(world.Ask(1, new QuorumChange.SetVotes(new(1), 1)));
-        Assert.All(world.Nodes, static node => Assert.Equal((true, QuorumOptions.NewestRules), (node.Core!.State.IsQuorate, node.Core.State.RulesNumber)));
+        Assert.All(world.Nodes, static node => Assert.Equal((true, QuorumOptions.NewestRules), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
     }
 
     private static HistoryWorld World(int upgraded, uint newest = QuorumOptions.NewestRules, TieBreakerKind tieBreaker = TieBreakerKind.None)

@@ -24,7 +24,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         var questions = 0L;
         foreach (var options in Configurations(NodesMax))
         {
-            var record = Known(options, QuorumTerms.Configured, Nodes(options));
+            var record = Known(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var sides in Partitions(options.Voters.Count))
                 questions += CheckSides(options, sides, _ => record, waits: false, fresh: false);
         }
@@ -49,13 +49,13 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         var questions = 0L;
         foreach (var options in Configurations(NodesMaxTwice).Where(IsDynamic))
         {
-            var all = Known(options, QuorumTerms.Configured, Nodes(options));
+            var all = Known(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var first in Partitions(options.Voters.Count))
             {
                 foreach (var primary in first.Where(side => Ask(options, side, _ => all, false, false, false).IsQuorate))
                 {
                     // The primary gave up, or saw leave, all others; each of its members knows, nobody else does.
-                    var changed = Known(options, new QuorumTerms(1, [], Others(options, primary), 0, []), primary);
+                    var changed = Known(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary);
                     foreach (var second in Partitions(options.Voters.Count))
                         questions += CheckSides(options, second, node => primary.Contains(node) ? changed : all, waits: false, fresh: false);
                 }
@@ -71,15 +71,15 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     {
         foreach (var options in Configurations(NodesMaxTwice).Where(options => IsDynamic(options) && options.Voters[0].Votes <= NodesMaxTwice))
         {
-            var all = Known(options, QuorumTerms.Configured, Nodes(options));
+            var all = Known(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var first in Partitions(options.Voters.Count))
             {
                 foreach (var primary in first.Where(side => Ask(options, side, _ => all, false, false, false).IsQuorate))
                 {
                     // Committed at the first member only; all of the primary have it pending, as the agreement demands.
-                    var terms = Known(options, new QuorumTerms(1, [], Others(options, primary), 0, []), primary).Terms;
+                    var terms = Known(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary).Voting;
                     var pending = all with { Pending = [terms] };
-                    var committed = all with { Terms = terms };
+                    var committed = all with { Voting = terms };
                     foreach (var second in Partitions(options.Voters.Count))
                         CheckSides(options, second, node => node == primary[0] ? committed : primary.Contains(node) ? pending : all, waits: false, fresh: false);
                 }
@@ -92,7 +92,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     {
         foreach (var options in Configurations(NodesMax).Where(IsPlain))
         {
-            var record = Known(options, QuorumTerms.Configured, Nodes(options));
+            var record = Known(options, VotingConfiguration.Initial, Nodes(options));
             var sum = options.Voters.Aggregate(0UL, (all, voter) => all + voter.Votes);
             foreach (var side in Partitions(options.Voters.Count).SelectMany(sides => sides))
             {
@@ -108,7 +108,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     {
         foreach (var options in Configurations(NodesMax).Where(options => options.TieBreaker != TieBreakerKind.None))
         {
-            var record = Known(options, QuorumTerms.Configured, Nodes(options));
+            var record = Known(options, VotingConfiguration.Initial, Nodes(options));
             var decider = options.TieBreaker switch
             {
                 TieBreakerKind.Lowest => options.Voters[0].Node,
@@ -128,7 +128,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     {
         foreach (var options in Configurations(NodesMax).Where(options => options is { Witness: WitnessAlgorithm.LastManStanding, ExpectedVotes: null }))
         {
-            var record = Known(options, QuorumTerms.Configured, Nodes(options));
+            var record = Known(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var voter in options.Voters.Where(voter => voter.Votes > 0))
             {
                 Assert.True(Ask(options, [voter.Node], _ => record, false, false, true).IsQuorate);
@@ -156,16 +156,16 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         return sides.Count;
     }
 
-    private static QuorumVerdict Ask(QuorumOptions options, NodeId[] side, Func<NodeId, QuorumRecord> knows, bool waits, bool fresh, bool witness)
+    private static QuorumDecision Ask(QuorumOptions options, NodeId[] side, Func<NodeId, QuorumRecord> knows, bool waits, bool fresh, bool witness)
     {
         var record = QuorumReport.Merge([.. side.Select(node => new QuorumReport(false, false, fresh, knows(node)))]);
         var present = side.Select(node => new PresentNode(node, waits && options.WaitForAll, false, fresh)).ToList();
-        return QuorumRule.Decide(new QuorumQuestion(options, record, present, witness));
+        return QuorumRule.Decide(new QuorumInput(options, record, present, witness));
     }
 
-    private static QuorumRecord Known(QuorumOptions options, QuorumTerms terms, NodeId[] primary)
+    private static QuorumRecord Known(QuorumOptions options, VotingConfiguration terms, NodeId[] primary)
     {
-        if (options.TieBreaker != TieBreakerKind.None) terms = terms with { Counter = terms.Counter + 1, Last = primary };
+        if (options.TieBreaker != TieBreakerKind.None) terms = terms with { Number = terms.Number + 1, LastPrimaryMembers = primary };
         return new QuorumRecord(1, primary, terms, [], 0);
     }
 

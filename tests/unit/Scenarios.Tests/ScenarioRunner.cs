@@ -115,25 +115,25 @@ public sealed partial class ScenarioRunner
         _world.Network.Options = new NetworkOptions { Hop = (long)Span(named, "hop", 1).TotalNanoseconds, Unreachable = 1 };
         _world.Network.Drops = OnSent;
         _world.FactReported = OnFact;
-        _world.ViewInstalled = (host, view) => Add("views", host, Describe.Of(view));
+        _world.ViewInstalled = (host, view) => Add("views", host, Describe.Format(view));
         _world.MessageDelivered = OnDelivered;
         _world.MessageFailed = (host, counter) => Add("messages", host, $"failed own message {counter}");
     }
 
-    private void OnFact(Host host, NodeFact fact)
+    private void OnFact(Host host, NodeLogEvent fact)
     {
         var topic = fact switch
         {
-            NodeFact.Ring { Fact: TotemFact.StateChanged } => "states",
-            NodeFact.Ring { Fact: TotemFact.Recovering } => "recovery",
-            NodeFact.Ring { Fact: TotemFact.Consensus } => "consensus",
-            NodeFact.Ring { Fact: TotemFact.Committing } => "commits",
-            NodeFact.Ring => "gather",
-            NodeFact.Peer => "peers",
-            NodeFact.Link => "links",
+            NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged } => "states",
+            NodeLogEvent.Ring { Event: TotemLogEvent.Recovering } => "recovery",
+            NodeLogEvent.Ring { Event: TotemLogEvent.Consensus } => "consensus",
+            NodeLogEvent.Ring { Event: TotemLogEvent.Committing } => "commits",
+            NodeLogEvent.Ring => "gather",
+            NodeLogEvent.Peer => "peers",
+            NodeLogEvent.Link => "links",
             _ => "gather",
         };
-        Add(topic, host, Describe.Of(fact, World.Nodes));
+        Add(topic, host, Describe.Format(fact, World.Nodes));
     }
 
     private void OnDelivered(Host host, Delivery delivery, byte[] payload)
@@ -143,7 +143,7 @@ public sealed partial class ScenarioRunner
         var isText = payload.Length <= 40 && payload.All(value => value is >= 32 and < 127);
         Add("messages", host, string.Create(
             CultureInfo.InvariantCulture,
-            $"deliver {Describe.Word(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
+            $"deliver {Describe.EnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
     }
 
     private bool OnSent(Datagram datagram, int to)
@@ -168,7 +168,7 @@ public sealed partial class ScenarioRunner
             : Encoding.ASCII.GetBytes(plain[1].Trim('"'));
         var count = named.TryGetValue("times", out var times) ? int.Parse(times, CultureInfo.InvariantCulture) : 1;
         var result = Host(plain[0]).Submit(payload, level, count);
-        if (result.Status != SubmitStatus.Accepted) _lines.Add((Host(plain[0]).Position, $"submit refused: {Describe.Word(result.Status)}"));
+        if (result.Status != SubmitStatus.Accepted) _lines.Add((Host(plain[0]).Position, $"submit refused: {Describe.EnumName(result.Status)}"));
     }
 
     private void StepUntil(string condition)
@@ -263,7 +263,7 @@ public sealed partial class ScenarioRunner
         foreach (var host in World.Hosts)
         {
             var text = host.Node is not { } node ? "is down"
-                : $"{Describe.Word(node.State)} in {(host.View is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_delivered.GetValueOrDefault(host.Position)}";
+                : $"{Describe.EnumName(node.State)} in {(host.View is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_delivered.GetValueOrDefault(host.Position)}";
             _lines.Add((host.Position, text));
         }
     }

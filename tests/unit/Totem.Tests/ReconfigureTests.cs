@@ -168,7 +168,7 @@ public sealed class ReconfigureTests
     private static void NobodyLeft(TestNode node)
     {
         Assert.All(node.Views, view => Assert.Empty(view.Left));
-        Assert.DoesNotContain(node.Facts, fact => fact is TotemFact.HeldOut or TotemFact.Malformed);
+        Assert.DoesNotContain(node.Facts, fact => fact is TotemLogEvent.HeldOut or TotemLogEvent.Malformed);
     }
 
     private static void Load(TestRing ring, IEnumerable<TestNode> senders, ref int sent, TimeSpan time)

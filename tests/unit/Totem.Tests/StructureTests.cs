@@ -13,7 +13,7 @@ public sealed class StructureTests
         {
             var nodes = random.Next(1, 10);
             var votes = Enumerable.Range(0, nodes).Select(_ => (ulong)random.Next(1, 3)).ToArray();
-            var matrix = new HearingMatrix();
+            var matrix = new ConnectivityMatrix();
             for (var left = 0; left < nodes; left++)
             {
                 for (var right = left + 1; right < nodes; right++)
@@ -24,22 +24,22 @@ public sealed class StructureTests
 
             var all = new NodeSet((1UL << nodes) - 1);
             var cliques = new Cliques(nodes, votes);
-            for (var self = 0; self < nodes; self++) Assert.Equal(ByBruteForce(self, all, matrix, cliques), cliques.Of(self, all, matrix));
+            for (var self = 0; self < nodes; self++) Assert.Equal(ByBruteForce(self, all, matrix, cliques), cliques.MembershipOf(self, all, matrix));
         }
     }
 
     [Fact]
     public void Every_node_computes_the_same_partition_of_the_same_matrix()
     {
-        var matrix = new HearingMatrix();
+        var matrix = new ConnectivityMatrix();
         foreach (var (left, right) in new[] { (0, 1), (0, 2), (1, 3), (2, 3) }) matrix.Connect(left, right);
         var cliques = new Cliques(4, []);
         var all = new NodeSet(0b1111);
 
-        Assert.Equal(new NodeSet(0b0011), cliques.Of(0, all, matrix));
-        Assert.Equal(new NodeSet(0b0011), cliques.Of(1, all, matrix));
-        Assert.Equal(new NodeSet(0b1100), cliques.Of(2, all, matrix));
-        Assert.Equal(new NodeSet(0b1100), cliques.Of(3, all, matrix));
+        Assert.Equal(new NodeSet(0b0011), cliques.MembershipOf(0, all, matrix));
+        Assert.Equal(new NodeSet(0b0011), cliques.MembershipOf(1, all, matrix));
+        Assert.Equal(new NodeSet(0b1100), cliques.MembershipOf(2, all, matrix));
+        Assert.Equal(new NodeSet(0b1100), cliques.MembershipOf(3, all, matrix));
     }
 
     [Theory]
@@ -141,7 +141,7 @@ public sealed class StructureTests
         Assert.Equal(new Seq(2), window.Aru);
         Assert.False(window.TryAdd(new Seq(2), [1]));
         Assert.True(window.TryAdd(new Seq(5), [1]));
-        Assert.True(window.TryMissing(window.Aru, new Seq(5), out var missing));
+        Assert.True(window.TryFindMissing(window.Aru, new Seq(5), out var missing));
         Assert.Equal(new SeqRange(new Seq(3), 2), missing);
         Assert.False(window.TryAdd(new Seq(9), [1]));
 
@@ -149,7 +149,7 @@ public sealed class StructureTests
         window.Release(new Seq(2));
 
         Assert.Equal(new Seq(1), window.Released);
-        Assert.True(window.Has(new Seq(1)));
+        Assert.True(window.HasReceived(new Seq(1)));
         Assert.True(window.TryAdd(new Seq(9), [1]));
     }
 
@@ -161,13 +161,13 @@ public sealed class StructureTests
         var times = new List<double>();
         for (var i = 0; i < 10; i++)
         {
-            var time = holdDown.Strike(at);
+            var time = holdDown.RecordFlap(at);
             times.Add(time.TotalSeconds);
             at += time + TimeSpan.FromSeconds(2);
         }
 
         Assert.Equal([0, 0, 1, 2, 4, 8, 16, 32, 60, 60], times);
-        Assert.Equal(TimeSpan.Zero, holdDown.Strike(at + TimeSpan.FromSeconds(200)));
+        Assert.Equal(TimeSpan.Zero, holdDown.RecordFlap(at + TimeSpan.FromSeconds(200)));
     }
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed class StructureTests
     {
         var (holdDown, at, time) = (new HoldDown(), new Instant(0), TimeSpan.Zero);
 
-        for (var strike = 0; strike < 2_000_000; strike++) at += time = strike % 7 == 6 ? holdDown.Deaf(at) : holdDown.Strike(at);
+        for (var strike = 0; strike < 2_000_000; strike++) at += time = strike % 7 == 6 ? holdDown.RecordReceiveFailure(at) : holdDown.RecordFlap(at);
 
         Assert.Equal(TimeSpan.FromMinutes(1), time);
     }
@@ -237,7 +237,7 @@ public sealed class StructureTests
         Assert.All(ring.Nodes, node => Assert.Equal(3, node.Core.View!.Members.Count));
     }
 
-    private static NodeSet ByBruteForce(int self, NodeSet all, HearingMatrix matrix, Cliques cliques)
+    private static NodeSet ByBruteForce(int self, NodeSet all, ConnectivityMatrix matrix, Cliques cliques)
     {
         var rest = all;
         while (true)
@@ -257,7 +257,7 @@ public sealed class StructureTests
 
     private static bool IsLower(NodeSet left, NodeSet right) => left != right && left.Contains(new NodeSet(left.Bits ^ right.Bits).First);
 
-    private static bool IsClique(NodeSet set, HearingMatrix matrix)
+    private static bool IsClique(NodeSet set, ConnectivityMatrix matrix)
     {
         foreach (var node in set)
         {

@@ -49,7 +49,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     {
         if (!this[node].Core.IsSettled)
         {
-            After(Hop, () => Reconfigure(node, change));
+            Schedule(Hop, () => Reconfigure(node, change));
             return;
         }
 
@@ -72,7 +72,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     {
         if (_cuts.Contains((from, to)) || Drop(from + 1, to + 1, packet)) return;
         var boot = Nodes[from].Boot;
-        After(Hop, () =>
+        Schedule(Hop, () =>
         {
             if (Nodes[to].IsUp && !_cuts.Contains((from, to))) Nodes[to].Packet(from, boot, packet);
         });
@@ -100,7 +100,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     public void Crash(int node)
     {
         this[node].IsUp = false;
-        After(TimeSpan.FromMilliseconds(120), () =>
+        Schedule(TimeSpan.FromMilliseconds(120), () =>
         {
             foreach (var other in Nodes.Where(other => other.IsUp)) other.Lose(node - 1);
             SpreadRows();
@@ -119,9 +119,9 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         SpreadRows();
     }
 
-    protected override void Happen(Action what) => what();
+    protected override void RunEvent(Action scheduledEvent) => scheduledEvent();
 
-    private void SpreadRows() => After(TimeSpan.FromMilliseconds(1), () =>
+    private void SpreadRows() => Schedule(TimeSpan.FromMilliseconds(1), () =>
     {
         foreach (var node in Nodes.Where(node => node.IsUp))
         {
@@ -140,13 +140,13 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     public TestNode(TestRing ring, int position, TotemOptions options)
     {
         (_ring, Position, _options) = (ring, position, options);
-        Boot = new BootId(7, ((ulong)(position + 1) << 32) + 1);
+        Boot = new IncarnationId(7, ((ulong)(position + 1) << 32) + 1);
         Core = new TotemNode(options, Boot.Short, 0, _reserved, 1400);
     }
 
     public int Position { get; }
 
-    public BootId Boot { get; private set; }
+    public IncarnationId Boot { get; private set; }
 
     public TotemNode Core { get; private set; }
 
@@ -162,7 +162,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public List<ulong> Failures { get; } = [];
 
-    public List<TotemFact> Facts { get; } = [];
+    public List<TotemLogEvent> Facts { get; } = [];
 
     /// <summary>What it last said about all members having been in a ring.</summary>
     public (RingId Ring, Instant Since)? Confirmed { get; private set; }
@@ -173,7 +173,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public void Restart()
     {
-        Boot = new BootId(7, Boot.Low + 1);
+        Boot = new IncarnationId(7, Boot.Low + 1);
         Core = new TotemNode(_options, Boot.Short, _reserved, _reserved + 1024, 1400);
         _reserved += 1024;
         IsUp = true;
@@ -185,7 +185,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public void OnTick() => Core.OnTick(_ring.Now, this);
 
-    public void Packet(int from, BootId boot, byte[] packet) => Core.OnPacket(_ring.Now, _ring.Table[from], boot, packet, this);
+    public void Packet(int from, IncarnationId boot, byte[] packet) => Core.OnPacket(_ring.Now, _ring.Table[from], boot, packet, this);
 
     public void Reconfigure(Func<TotemOptions, TotemOptions> change)
     {
@@ -207,13 +207,13 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Boot, PeerState.Dead, reason, this);
     }
 
-    public void Row(int other, BootId boot, NodeSet hears) => Core.OnRow(_ring.Now, _ring.Table[other], boot, _options.Nodes.Translate(hears, _ring.Table), this);
+    public void Row(int other, IncarnationId boot, NodeSet hears) => Core.OnRow(_ring.Now, _ring.Table[other], boot, _options.Nodes.Translate(hears, _ring.Table), this);
 
-    private bool Knows(int other) => _options.Nodes.TryPosition(_ring.Table[other], out _);
+    private bool Knows(int other) => _options.Nodes.TryGetPosition(_ring.Table[other], out _);
 
-    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, whoWaits);
+    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint whoWaits = LatencyHint.AnyMemberWaits) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, whoWaits);
 
-    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, WhoWaits whoWaits = WhoWaits.Anybody)
+    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint whoWaits = LatencyHint.AnyMemberWaits)
     {
         var result = Core.Submit(payload, level, 0, whoWaits);
         Core.OnSubmitted(_ring.Now, this);
@@ -250,7 +250,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     void ITotemEffects.Failed(ulong counter) => Failures.Add(counter);
 
-    void ITotemEffects.Reserve(ulong upTo) => _ring.After(TimeSpan.FromMilliseconds(1), () =>
+    void ITotemEffects.Reserve(ulong upTo) => _ring.Schedule(TimeSpan.FromMilliseconds(1), () =>
     {
         _reserved = Math.Max(_reserved, upTo);
         if (IsUp) Core.OnReserved(_ring.Now, upTo, this);
@@ -264,10 +264,10 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     {
     }
 
-    void ITotemEffects.Fact(TotemFact fact)
+    void ITotemEffects.LogEvent(TotemLogEvent totemEvent)
     {
-        Facts.Add(fact);
-        Log.Add(fact.ToString());
+        Facts.Add(totemEvent);
+        Log.Add(totemEvent.ToString());
     }
 
     void ITotemEffects.Left() => HasLeft = true;

@@ -17,7 +17,7 @@ public sealed class WhoWaitsTests
     {
         _ring.StartAll();
         _ring.Run(TimeSpan.FromSeconds(1));
-        Send(1, "first", WhoWaits.Sender);
+        Send(1, "first", LatencyHint.SenderWaits);
         HopsUntil("first", _ring[1]);
         _ring.Drop = (_, _, packet) =>
         {
@@ -32,9 +32,9 @@ public sealed class WhoWaitsTests
         for (var i = 0; i < 100; i++)
         {
             _ring.Run(Hop);
-            Send(1, $"back {i}", WhoWaits.Nobody);
+            Send(1, $"back {i}", LatencyHint.NoMemberWaits);
             _ring.Run(Hop);
-            Send(1, $"take {i}", WhoWaits.Sender);
+            Send(1, $"take {i}", LatencyHint.SenderWaits);
             Assert.Equal(Nodes, HopsUntil($"take {i}", _ring[1]));
         }
 
@@ -42,9 +42,9 @@ public sealed class WhoWaitsTests
     }
 
     [Theory]
-    [InlineData(WhoWaits.Sender)]
-    [InlineData(WhoWaits.Nobody)]
-    public void What_no_other_waits_for_reaches_all_although_nothing_follows(WhoWaits whoWaits)
+    [InlineData(LatencyHint.SenderWaits)]
+    [InlineData(LatencyHint.NoMemberWaits)]
+    public void What_no_other_waits_for_reaches_all_although_nothing_follows(LatencyHint whoWaits)
     {
         Send(1, "last", whoWaits);
 
@@ -65,7 +65,7 @@ public sealed class WhoWaitsTests
     public void What_anybody_may_wait_for_is_not_held_up_by_a_later_message_of_its_sender()
     {
         _ring[1].Core.Submit("awaited"u8, DeliveryLevel.Safe, 0);
-        Send(1, "own", WhoWaits.Sender);
+        Send(1, "own", LatencyHint.SenderWaits);
 
         Assert.Equal((2 * Nodes) - 1, HopsUntil("awaited", [.. _ring.Nodes]));
     }
@@ -73,10 +73,10 @@ public sealed class WhoWaitsTests
     [Fact]
     public void The_token_does_not_stay_while_a_safe_message_of_another_node_is_on_its_way()
     {
-        Send(1, "own", WhoWaits.Sender);
-        Send(3, "other", WhoWaits.Anybody);
+        Send(1, "own", LatencyHint.SenderWaits);
+        Send(3, "other", LatencyHint.AnyMemberWaits);
         _ring.Run(Hop);
-        Send(1, "next", WhoWaits.Sender);
+        Send(1, "next", LatencyHint.SenderWaits);
 
         Assert.Equal(2 * Nodes, HopsUntil("other", [.. _ring.Nodes]));
     }
@@ -85,14 +85,14 @@ public sealed class WhoWaitsTests
     public void What_nobody_waits_for_is_ordered_before_the_message_of_a_node_that_asks_for_the_token()
     {
         _ring.Run(TimeSpan.FromMicroseconds(400));
-        Send(1, "back", WhoWaits.Nobody);
-        Send(2, "take", WhoWaits.Anybody);
+        Send(1, "back", LatencyHint.NoMemberWaits);
+        Send(2, "take", LatencyHint.AnyMemberWaits);
         HopsUntil("take", _ring[2]);
 
         Assert.Equal("first back take", _ring[2].Texts);
     }
 
-    private void Send(int node, string text, WhoWaits whoWaits) => _ring[node].Submit(text, DeliveryLevel.Safe, whoWaits);
+    private void Send(int node, string text, LatencyHint whoWaits) => _ring[node].Submit(text, DeliveryLevel.Safe, whoWaits);
 
     private int HopsUntil(string text, params TestNode[] nodes)
     {

@@ -8,17 +8,17 @@ internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) 
     /// <summary>The Pacemaker configuration from which fence devices are imported, or null if none was specified.</summary>
     public PacemakerFile? Pacemaker { get; init; }
 
-    public IReadOnlyList<string> HostNames => CorosyncImport.HostNames(Root);
+    public IReadOnlyList<string> HostNames => CorosyncImport.FindHostNames(Root);
 
     public IEnumerable<string> Agents => Pacemaker?.Devices.Select(static device => device.Type) ?? [];
 
-    public bool NamesAddresses => true;
+    public bool HasExplicitAddresses => true;
 
-    public ImportedConfiguration? Translate(ImportChoices choices, List<ImportNote> notes)
+    public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
     {
-        var configuration = CorosyncImport.Run(Root, choices, notes);
+        var configuration = CorosyncImport.Run(Root, options, notes);
         if (configuration is not null && Pacemaker is not null)
-            configuration = PacemakerPower.AddTo(configuration, Pacemaker, notes, choices.AgentParameters);
-        return notes.Exists(static note => note.IsMistake) ? null : configuration;
+            configuration = PacemakerFencingImport.AddTo(configuration, Pacemaker, notes, options.AgentParameters);
+        return notes.Exists(static note => note.IsError) ? null : configuration;
     }
 }

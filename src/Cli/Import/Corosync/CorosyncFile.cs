@@ -22,11 +22,11 @@ internal sealed record CorosyncSection(string Path, int Line)
     public List<CorosyncSection> Sections { get; } = [];
 
     /// <summary>Returns the direct subsections with the given name, in file order.</summary>
-    public IEnumerable<CorosyncSection> Named(string name) =>
+    public IEnumerable<CorosyncSection> SubsectionsNamed(string name) =>
         Sections.Where(section => section.Path == (Path.Length == 0 ? name : $"{Path}.{name}"));
 
     /// <summary>Returns this section and all of its descendants.</summary>
-    public IEnumerable<CorosyncSection> All() => Sections.SelectMany(static section => section.All()).Prepend(this);
+    public IEnumerable<CorosyncSection> DescendantsAndSelf() => Sections.SelectMany(static section => section.DescendantsAndSelf()).Prepend(this);
 }
 
 /// <summary>Parses the line-based format of corosync.conf(5): sections in braces, <c>key: value</c> entries and full-line comments. Malformed input produces import notes rather than exceptions.</summary>
@@ -42,60 +42,60 @@ internal static class CorosyncFile
     public const int LineLengthMax = 511;
 
     /// <summary>The maximum number of errors reported. A file in a different format would otherwise produce one error per line.</summary>
-    public const int MistakesMax = 20;
+    public const int MaxErrors = 20;
 
     /// <summary>Parses the content of a corosync.conf and returns its root section. Syntax errors are added to <paramref name="notes"/>.</summary>
     public static CorosyncSection Read(byte[] bytes, List<ImportNote> notes)
     {
         var root = new CorosyncSection("", 0);
-        var open = new Stack<CorosyncSection>([root]);
-        var lines = ForeignText.Decode(bytes).Split('\n');
-        for (var index = 0; index < lines.Length && notes.Count < MistakesMax; index++)
+        var openSections = new Stack<CorosyncSection>([root]);
+        var lines = TextFileDecoder.Decode(bytes).Split('\n');
+        for (var index = 0; index < lines.Length && notes.Count < MaxErrors; index++)
         {
             var line = lines[index].Trim();
             if (lines[index].Length > LineLengthMax)
                 notes.Add(new ImportNote(index + 1, NoteKind.Mistake, $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
             else if (line.Length > 0 && line[0] != '#')
-                ReadLine(line, index + 1, open, notes);
+                ReadLine(line, index + 1, openSections, notes);
         }
-        if (open.Count > 1 && notes.Count < MistakesMax)
-            notes.Add(new ImportNote(open.Peek().Line, NoteKind.Mistake, $"section {open.Peek().Path} is never closed"));
+        if (openSections.Count > 1 && notes.Count < MaxErrors)
+            notes.Add(new ImportNote(openSections.Peek().Line, NoteKind.Mistake, $"section {openSections.Peek().Path} is never closed"));
         return root;
     }
 
-    private static void ReadLine(string line, int number, Stack<CorosyncSection> open, List<ImportNote> notes)
+    private static void ReadLine(string line, int number, Stack<CorosyncSection> openSections, List<ImportNote> notes)
     {
         var brace = line.IndexOf('{', StringComparison.Ordinal);
         var colon = line.IndexOf(':', StringComparison.Ordinal);
         if (line == "}")
         {
-            if (open.Count == 1)
+            if (openSections.Count == 1)
                 notes.Add(new ImportNote(number, NoteKind.Mistake, "the line closes a section, but no section is open"));
             else
-                open.Pop();
+                openSections.Pop();
         }
         else if (brace >= 0)
-            Open(line[..brace].Trim(), line[(brace + 1)..].Trim(), number, open, notes);
+            OpenSection(line[..brace].Trim(), line[(brace + 1)..].Trim(), number, openSections, notes);
         else if (colon <= 0)
             notes.Add(new ImportNote(number, NoteKind.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
         else
-            open.Peek().Entries.Add(new CorosyncEntry(number, line[..colon].Trim(), line[(colon + 1)..].Trim()));
+            openSections.Peek().Entries.Add(new CorosyncEntry(number, line[..colon].Trim(), line[(colon + 1)..].Trim()));
     }
 
-    private static void Open(string name, string rest, int number, Stack<CorosyncSection> open, List<ImportNote> notes)
+    private static void OpenSection(string name, string rest, int number, Stack<CorosyncSection> openSections, List<ImportNote> notes)
     {
         if (name.Length == 0)
             notes.Add(new ImportNote(number, NoteKind.Mistake, "the line opens a section without a name"));
         if (rest.Length > 0)
             notes.Add(new ImportNote(number, NoteKind.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
-        if (open.Count > DepthMax)
+        if (openSections.Count > DepthMax)
         {
-            notes.Add(new ImportNote(number, NoteKind.Mistake, $"the section is nested {open.Count} levels deep, but the maximum is {DepthMax}"));
+            notes.Add(new ImportNote(number, NoteKind.Mistake, $"the section is nested {openSections.Count} levels deep, but the maximum is {DepthMax}"));
             return;
         }
-        var parent = open.Peek();
+        var parent = openSections.Peek();
         var section = new CorosyncSection(parent.Path.Length == 0 ? name : $"{parent.Path}.{name}", number);
         parent.Sections.Add(section);
-        open.Push(section);
+        openSections.Push(section);
     }
 }

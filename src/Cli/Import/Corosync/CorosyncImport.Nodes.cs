@@ -21,12 +21,12 @@ internal sealed partial class CorosyncImport
     private Dictionary<int, CorosyncSection> ReadInterfaces()
     {
         var interfaces = new Dictionary<int, CorosyncSection>();
-        foreach (var section in _root.All().Where(static section => section.Path == "totem.interface"))
+        foreach (var section in _root.DescendantsAndSelf().Where(static section => section.Path == "totem.interface"))
         {
             var entry = Take(section, "linknumber") ?? Take(section, "ringnumber");
-            var number = (int)Number(entry, "totem.interface.linknumber", 0, LinksMax - 1, interfaces.Count);
+            var number = (int)ParseNumber(entry, "totem.interface.linknumber", 0, LinksMax - 1, interfaces.Count);
             if (!interfaces.TryAdd(number, section))
-                Mistake(section.Line, $"totem.interface: link {number} already has a section in line {interfaces[number].Line}");
+                ReportError(section.Line, $"totem.interface: link {number} already has a section in line {interfaces[number].Line}");
         }
         return interfaces;
     }
@@ -35,31 +35,31 @@ internal sealed partial class CorosyncImport
     {
         var ports = interfaces.Values.ToDictionary(static section => section, section => Take(section, "mcastport"));
         int Port(int link) => interfaces.TryGetValue(link, out var section) && ports[section] is { } entry
-            ? (int)Number(entry, "totem.interface.mcastport", 1, ushort.MaxValue, PortDefault + link)
+            ? (int)ParseNumber(entry, "totem.interface.mcastport", 1, ushort.MaxValue, PortDefault + link)
             : PortDefault + link;
 
-        var drafts = _root.All().Where(static section => section.Path == NodePath).Select(Draft).ToList();
+        var drafts = _root.DescendantsAndSelf().Where(static section => section.Path == NodePath).Select(ReadNodeDraft).ToList();
         if (drafts.Count == 0)
-            return _choices.Nodes.Count == 0 && Members() is { Count: > 0 } members ? MemberNodes(members, Port, out links) : NamedNodes(out links);
-        if (_choices.Nodes.Count > 0)
-            Mistake(drafts[0].Section.Line, "the file has a nodelist; omit --nodes");
+            return _options.Nodes.Count == 0 && ReadMemberAddresses() is { Count: > 0 } members ? CreateNodesFromMembers(members, Port, out links) : CreateNodesFromCommandLine(out links);
+        if (_options.Nodes.Count > 0)
+            ReportError(drafts[0].Section.Line, "the file has a nodelist; omit --nodes");
         if (drafts.Count > NodesMax)
-            Mistake(drafts[NodesMax].Section.Line, $"nodelist has {drafts.Count} nodes, but the maximum is {NodesMax}");
-        var common = CommonLinks(drafts);
+            ReportError(drafts[NodesMax].Section.Line, $"nodelist has {drafts.Count} nodes, but the maximum is {NodesMax}");
+        var common = FindCommonLinks(drafts);
         links = common;
-        var ids = Ids(drafts);
+        var ids = AssignNodeIds(drafts);
         var nodes = new List<ImportedNode>();
         for (var index = 0; index < drafts.Count; index++)
             nodes.Add(ReadNode(drafts[index], ids[index], common, Port));
-        RefuseTwins(drafts, nodes);
+        ReportNodeConflicts(drafts, nodes);
         return [.. nodes.OrderBy(static node => node.Id)];
     }
 
     // Reads the corosync 1 format for networks without multicast, in which each interface section lists the addresses of all nodes.
-    private List<List<CorosyncEntry>> Members()
+    private List<List<CorosyncEntry>> ReadMemberAddresses()
     {
         var links = new List<List<CorosyncEntry>>();
-        foreach (var section in _root.All())
+        foreach (var section in _root.DescendantsAndSelf())
         {
             if (section.Path == "totem.interface") links.Add([]);
             else if (section.Path == "totem.interface.member" && links.Count > 0 && Take(section, "memberaddr") is { } entry) links[^1].Add(entry);
@@ -68,91 +68,91 @@ internal sealed partial class CorosyncImport
         return links;
     }
 
-    private List<ImportedNode> MemberNodes(List<List<CorosyncEntry>> members, Func<int, int> port, out IReadOnlyList<int> links)
+    private List<ImportedNode> CreateNodesFromMembers(List<List<CorosyncEntry>> members, Func<int, int> port, out IReadOnlyList<int> links)
     {
         links = [.. Enumerable.Range(0, members.Count)];
         if (members.Find(link => link.Count != members[0].Count) is { } other)
-            Mistake(other[0].Line, $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
-        if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1) is { } twice)
-            Mistake(twice.Last().Line, $"totem.interface.member.memberaddr: {twice.Key} is listed twice");
+            ReportError(other[0].Line, $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
+        if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1) is { } duplicate)
+            ReportError(duplicate.Last().Line, $"totem.interface.member.memberaddr: {duplicate.Key} is listed twice");
         if (members[0].Count > NodesMax)
-            Mistake(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, but the maximum is {NodesMax}");
-        var votes = (ulong)Number(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
-        Decide(members[0][0].Line, $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
-        return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => Address(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
+            ReportError(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, but the maximum is {NodesMax}");
+        var votes = (ulong)ParseNumber(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
+        ReportActionNeeded(members[0][0].Line, $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
+        return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => ReadAddress(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
     }
 
     // In the legacy format, nodes discover each other by multicast and the file does not list them, so they must come from --nodes.
-    private List<ImportedNode> NamedNodes(out IReadOnlyList<int> links)
+    private List<ImportedNode> CreateNodesFromCommandLine(out IReadOnlyList<int> links)
     {
-        links = [.. Enumerable.Range(0, _choices.Nodes.Count == 0 ? 0 : _choices.Nodes[0].Links.Count)];
-        if (_choices.Nodes.Count == 0)
-            Mistake(0, "the file has no nodelist; specify the nodes with --nodes n1=10.0.0.1,n2=10.0.0.2");
-        var votes = (ulong)Number(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
+        links = [.. Enumerable.Range(0, _options.Nodes.Count == 0 ? 0 : _options.Nodes[0].Links.Count)];
+        if (_options.Nodes.Count == 0)
+            ReportError(0, "the file has no nodelist; specify the nodes with --nodes n1=10.0.0.1,n2=10.0.0.2");
+        var votes = (ulong)ParseNumber(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
         var nodes = new List<ImportedNode>();
-        foreach (var node in _choices.Nodes)
+        foreach (var node in _options.Nodes)
             nodes.Add(new ImportedNode(nodes.Count + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], votes));
         if (votes != 1)
-            Decide(0, $"quorum.votes: every node gets {votes} votes; check whether the files on the other nodes have different values");
+            ReportActionNeeded(0, $"quorum.votes: every node gets {votes} votes; check whether the files on the other nodes have different values");
         return nodes;
     }
 
-    private NodeDraft Draft(CorosyncSection section)
+    private NodeDraft ReadNodeDraft(CorosyncSection section)
     {
         var addresses = new Dictionary<int, CorosyncEntry>();
         foreach (var key in section.Entries.Select(static entry => entry.Key).Distinct().ToList())
-            if (LinkNumber(key) is { } link && Take(section, key) is { } entry)
+            if (ParseLinkNumber(key) is { } link && Take(section, key) is { } entry)
                 addresses[link] = entry;
         return new NodeDraft(section, addresses);
     }
 
-    private static int? LinkNumber(string key) => key is ['r', 'i', 'n', 'g', >= '0' and <= '7' and var digit, '_', 'a', 'd', 'd', 'r'] ? digit - '0' : null;
+    private static int? ParseLinkNumber(string key) => key is ['r', 'i', 'n', 'g', >= '0' and <= '7' and var digit, '_', 'a', 'd', 'd', 'r'] ? digit - '0' : null;
 
     // A link is imported only if every node has an address on it.
-    private List<int> CommonLinks(List<NodeDraft> drafts)
+    private List<int> FindCommonLinks(List<NodeDraft> drafts)
     {
         var common = Enumerable.Range(0, LinksMax).Where(link => drafts.TrueForAll(draft => draft.Addresses.ContainsKey(link))).ToList();
         foreach (var draft in drafts)
             foreach (var (link, entry) in draft.Addresses.Where(address => !common.Contains(address.Key)))
-                Decide(entry.Line, $"nodelist.node.{entry.Key}: not imported, because not every node has an address on link {link}");
+                ReportActionNeeded(entry.Line, $"nodelist.node.{entry.Key}: not imported, because not every node has an address on link {link}");
         if (common.Count == 0)
-            Mistake(drafts[0].Section.Line, "no link has an address for every node (ring0_addr)");
+            ReportError(drafts[0].Section.Line, "no link has an address for every node (ring0_addr)");
         for (var index = 0; index < common.Count; index++)
             if (common[index] != index)
-                Note(drafts[0].Addresses[common[index]].Line, $"nodelist.node.ring{common[index]}_addr: becomes link {(char)('A' + index)}, because links are named consecutively");
+                ReportInformation(drafts[0].Addresses[common[index]].Line, $"nodelist.node.ring{common[index]}_addr: becomes link {(char)('A' + index)}, because links are named consecutively");
         return common;
     }
 
-    private List<int> Ids(List<NodeDraft> drafts)
+    private List<int> AssignNodeIds(List<NodeDraft> drafts)
     {
         var entries = drafts.ConvertAll(draft => Take(draft.Section, "nodeid"));
-        var asked = entries.ConvertAll(static entry =>
+        var ids = entries.ConvertAll(static entry =>
             entry is not null && long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id is >= 1 and <= IdMax ? (int)id : 0);
         var taken = new HashSet<int>();
-        for (var index = 0; index < asked.Count; index++)
-            if (asked[index] != 0 && !taken.Add(asked[index]))
-                Mistake(entries[index]!.Line, $"nodelist.node.nodeid: {asked[index]} is already the id of another node"); // A nonzero id always comes from an entry.
+        for (var index = 0; index < ids.Count; index++)
+            if (ids[index] != 0 && !taken.Add(ids[index]))
+                ReportError(entries[index]!.Line, $"nodelist.node.nodeid: {ids[index]} is already the id of another node"); // A nonzero id always comes from an entry.
         var next = 1;
-        for (var index = 0; index < asked.Count; index++)
+        for (var index = 0; index < ids.Count; index++)
         {
-            if (asked[index] != 0)
+            if (ids[index] != 0)
                 continue;
             while (!taken.Add(next))
                 next++;
-            asked[index] = next;
-            Note(entries[index]?.Line ?? drafts[index].Section.Line, $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{Quoted(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets id {next}");
+            ids[index] = next;
+            ReportInformation(entries[index]?.Line ?? drafts[index].Section.Line, $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{QuoteValue(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets id {next}");
         }
-        return asked;
+        return ids;
     }
 
     private ImportedNode ReadNode(NodeDraft draft, int id, List<int> links, Func<int, int> port)
     {
-        var votes = (ulong)Number(Take(draft.Section, "quorum_votes"), "nodelist.node.quorum_votes", 0, VotesMax, 1);
+        var votes = (ulong)ParseNumber(Take(draft.Section, "quorum_votes"), "nodelist.node.quorum_votes", 0, VotesMax, 1);
         var addresses = new List<IPEndPoint>();
         foreach (var link in links)
-            if (Address(draft.Addresses[link]) is { } address)
+            if (ReadAddress(draft.Addresses[link]) is { } address)
                 addresses.Add(new IPEndPoint(address, port(link)));
-        var name = NodeName(draft, id);
+        var name = ReadNodeName(draft, id);
         return new ImportedNode(id, name, addresses, votes)
         {
             HasGeneratedName = !draft.Section.Entries.Exists(entry => entry.Value == name),
@@ -160,47 +160,47 @@ internal sealed partial class CorosyncImport
         };
     }
 
-    private string NodeName(NodeDraft draft, int id)
+    private string ReadNodeName(NodeDraft draft, int id)
     {
         var name = Take(draft.Section, "name");
         if (name is not null && IsName(name.Value))
             return name.Value;
         var first = draft.Addresses.OrderBy(static address => address.Key).Select(static address => address.Value.Value).FirstOrDefault();
-        var made = first is not null && ForeignAddress.Parse(first) is null && IsName(first) ? first : $"n{id}";
-        Tell(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{Quoted(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {made}");
-        return made;
+        var fallbackName = first is not null && ForeignAddress.Parse(first) is null && IsName(first) ? first : $"n{id}";
+        ReportFallback(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{QuoteValue(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {fallbackName}");
+        return fallbackName;
     }
 
-    private IPAddress? Address(CorosyncEntry entry)
+    private IPAddress? ReadAddress(CorosyncEntry entry)
     {
         var path = entry.Key == "memberaddr" ? $"totem.interface.member.{entry.Key}" : $"nodelist.node.{entry.Key}";
-        var address = ForeignAddress.Parse(entry.Value) ?? LookedUp(entry, path);
+        var address = ForeignAddress.Parse(entry.Value) ?? SelectResolvedAddress(entry, path);
         if (address is null)
             return null;
-        if (NodeAddress.WhyUnusable(address) is { } why)
+        if (NodeAddress.CheckNodeAddress(address) is { } why)
         {
-            Mistake(entry.Line, $"{path} is {address}, {why}");
+            ReportError(entry.Line, $"{path} is {address}, {why}");
             return null;
         }
         return address;
     }
 
-    private IPAddress? LookedUp(CorosyncEntry entry, string path)
+    private IPAddress? SelectResolvedAddress(CorosyncEntry entry, string path)
     {
-        if (!_choices.Addresses.TryGetValue(entry.Value, out var found) || found.Count == 0)
+        if (!_options.Addresses.TryGetValue(entry.Value, out var found) || found.Count == 0)
         {
-            Mistake(entry.Line, $"{path} is {Quoted(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
+            ReportError(entry.Line, $"{path} is {QuoteValue(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
             return null;
         }
-        var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.WhyUnusable(each) is null).OrderBy(each => each.AddressFamily == PreferredFamily ? 0 : 1).ToList();
+        var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.CheckNodeAddress(each) is null).OrderBy(each => each.AddressFamily == PreferredFamily ? 0 : 1).ToList();
         var address = usable.Count > 0 ? usable[0] : found[0];
         if (IPAddress.IsLoopback(address))
         {
-            Mistake(entry.Line, $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
+            ReportError(entry.Line, $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
             return null;
         }
         var others = usable.Count > 1 ? $" and also to {string.Join(", ", usable.Skip(1))} (choose with --address {entry.Value}=ADDRESS)" : "";
-        Note(entry.Line, $"{path}: {entry.Value} currently resolves to {address}{others}; the name is not resolved again later");
+        ReportInformation(entry.Line, $"{path}: {entry.Value} currently resolves to {address}{others}; the name is not resolved again later");
         return address;
     }
 
@@ -209,30 +209,30 @@ internal sealed partial class CorosyncImport
     {
         get
         {
-            _ipVersion ??= Take("totem", "ip_version")?.Value ?? (_root.All().Any(static section => section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" })) ? "ipv4" : "ipv6-4");
+            _ipVersion ??= Take("totem", "ip_version")?.Value ?? (_root.DescendantsAndSelf().Any(static section => section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" })) ? "ipv4" : "ipv6-4");
             return _ipVersion.StartsWith("ipv6", StringComparison.Ordinal) ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         }
     }
 
-    private void RefuseTwins(List<NodeDraft> drafts, List<ImportedNode> nodes)
+    private void ReportNodeConflicts(List<NodeDraft> drafts, List<ImportedNode> nodes)
     {
         for (var index = 1; index < nodes.Count; index++)
         {
             var (node, line) = (nodes[index], drafts[index].Section.Line);
             if (nodes.FindIndex(other => other.Name == node.Name) is var name && name < index)
-                Mistake(line, $"nodelist.node: the node in line {drafts[name].Section.Line} is also named {node.Name}");
-            if (node.Links.FirstOrDefault(link => nodes.Take(index).Any(other => other.Links.Contains(link))) is { } twice)
-                Mistake(line, $"nodelist.node: {twice} is already the address of another node");
+                ReportError(line, $"nodelist.node: the node in line {drafts[name].Section.Line} is also named {node.Name}");
+            if (node.Links.FirstOrDefault(link => nodes.Take(index).Any(other => other.Links.Contains(link))) is { } duplicate)
+                ReportError(line, $"nodelist.node: {duplicate} is already the address of another node");
             for (var link = 0; link < Math.Min(node.Links.Count, nodes[0].Links.Count); link++)
                 if (node.Links[link].AddressFamily != nodes[0].Links[link].AddressFamily)
-                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
+                    ReportError(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
                 else if (IPAddress.IsLoopback(node.Links[link].Address) != IPAddress.IsLoopback(nodes[0].Links[link].Address))
-                    Mistake(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
+                    ReportError(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
         }
         foreach (var (node, draft) in nodes.Zip(drafts))
             if (node.Links.Distinct().Count() != node.Links.Count)
-                Mistake(draft.Section.Line, "nodelist.node: two links have the same address and port");
+                ReportError(draft.Section.Line, "nodelist.node: two links have the same address and port");
         if (nodes.TrueForAll(static node => node.Votes == 0))
-            Mistake(drafts[0].Section.Line, "nodelist: no node has a vote");
+            ReportError(drafts[0].Section.Line, "nodelist: no node has a vote");
     }
 }

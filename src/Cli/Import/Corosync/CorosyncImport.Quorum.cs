@@ -11,78 +11,78 @@ internal sealed partial class CorosyncImport
     private List<(string Key, string Value)> ReadQuorum(List<ImportedNode> nodes)
     {
         if (Take("quorum", "provider") is { } provider && provider.Value != "corosync_votequorum")
-            Note(provider.Line, "quorum.provider: vote-based quorum is always enabled");
-        var sum = nodes.Aggregate(0UL, static (all, node) => all + node.Votes);
-        var witness = ReadWitness(nodes, sum);
+            ReportInformation(provider.Line, "quorum.provider: vote-based quorum is always enabled");
+        var totalVotes = nodes.Aggregate(0UL, static (all, node) => all + node.Votes);
+        var witness = ReadWitness(nodes, totalVotes);
         var hasWitness = witness is not null;
         var tieBreaker = ReadTieBreaker(nodes, hasWitness);
         var isTwoNode = ReadTwoNode(nodes, hasWitness || tieBreaker is not null);
-        var isLastMan = ReadLastMan(hasWitness, isTwoNode, out var window);
+        var isLastManStanding = ReadLastManStanding(hasWitness, isTwoNode, out var window);
 
-        var quorum = new List<(string Key, string Value)> { ("mode", isTwoNode ? "two-node" : isLastMan ? "last-man-standing" : "majority") };
-        if (Take("quorum", "wait_for_all") is { } waits)
-            quorum.Add(("wait_for_all", Number(waits, "quorum.wait_for_all", 0, 1, 0) == 1 ? "true" : "false"));
+        var quorum = new List<(string Key, string Value)> { ("mode", isTwoNode ? "two-node" : isLastManStanding ? "last-man-standing" : "majority") };
+        if (Take("quorum", "wait_for_all") is { } waitForAll)
+            quorum.Add(("wait_for_all", ParseNumber(waitForAll, "quorum.wait_for_all", 0, 1, 0) == 1 ? "true" : "false"));
         if (window is not null)
             quorum.Add(("last_man_standing_window", window));
         if (tieBreaker is not null)
             quorum.Add(("tie_breaker", tieBreaker));
-        var obstacle = hasWitness ? "the witness" : isTwoNode ? "two_node" : isLastMan ? "last_man_standing" : null;
-        var downscale = ReadSwitch("allow_downscale", obstacle);
+        var conflictingFeature = hasWitness ? "the witness" : isTwoNode ? "two_node" : isLastManStanding ? "last_man_standing" : null;
+        var downscale = ReadFlag("allow_downscale", conflictingFeature);
         if (downscale)
             quorum.Add(("allow_downscale", "true"));
-        if (ReadExpectedVotes(sum, obstacle) is { } expected)
+        if (ReadExpectedVotes(totalVotes, conflictingFeature) is { } expected)
             quorum.Add(("expected_votes", expected.ToString(CultureInfo.InvariantCulture)));
         if (downscale && Take("quorum", "expected_votes_tracking") is { } tracking)
-            Note(tracking.Line, "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
-        else if (!downscale && ReadSwitch("expected_votes_tracking", hasWitness ? null : obstacle))
+            ReportInformation(tracking.Line, "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
+        else if (!downscale && ReadFlag("expected_votes_tracking", hasWitness ? null : conflictingFeature))
             quorum.Add(("expected_votes_tracking", "true"));
         if (witness is not null)
             quorum.Add(("witness", witness));
         return quorum;
     }
 
-    private bool ReadTwoNode(List<ImportedNode> nodes, bool isDecidedOtherwise)
+    private bool ReadTwoNode(List<ImportedNode> nodes, bool hasOtherTieBreaker)
     {
-        if (Take("quorum", "two_node") is not { } entry || Number(entry, "quorum.two_node", 0, 1, 0) == 0)
+        if (Take("quorum", "two_node") is not { } entry || ParseNumber(entry, "quorum.two_node", 0, 1, 0) == 0)
             return false;
-        if (isDecidedOtherwise)
-            Note(entry.Line, "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
+        if (hasOtherTieBreaker)
+            ReportInformation(entry.Line, "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
         else if (nodes.Count != 2)
-            Note(entry.Line, $"quorum.two_node: ignored because there are {nodes.Count} nodes; majority quorum applies");
+            ReportInformation(entry.Line, $"quorum.two_node: ignored because there are {nodes.Count} nodes; majority quorum applies");
         else if (nodes[0].Votes != nodes[1].Votes)
-            Note(entry.Line, "quorum.two_node: ignored because the nodes have different votes; majority quorum applies");
+            ReportInformation(entry.Line, "quorum.two_node: ignored because the nodes have different votes; majority quorum applies");
         else
             return true;
         return false;
     }
 
-    private bool ReadLastMan(bool hasWitness, bool isTwoNode, out string? window)
+    private bool ReadLastManStanding(bool hasWitness, bool isTwoNode, out string? window)
     {
         var (entry, length) = (Take("quorum", "last_man_standing"), Take("quorum", "last_man_standing_window"));
-        var isOn = entry is not null && Number(entry, "quorum.last_man_standing", 0, 1, 0) == 1;
+        var isOn = entry is not null && ParseNumber(entry, "quorum.last_man_standing", 0, 1, 0) == 1;
         window = null;
         if (isOn && (hasWitness || isTwoNode))
         {
-            Note(entry!.Line, $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum"); // isOn implies that the entry exists.
+            ReportInformation(entry!.Line, $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum"); // isOn implies that the entry exists.
             isOn = false;
         }
         if (length is null)
             return isOn;
-        var asked = Number(length, "quorum.last_man_standing_window", 1, int.MaxValue, 10_000);
+        var requested = ParseNumber(length, "quorum.last_man_standing_window", 1, int.MaxValue, 10_000);
         if (isOn)
-            window = $"{Math.Clamp(asked, WindowMinMs, WindowMaxMs)}ms";
+            window = $"{Math.Clamp(requested, WindowMinMs, WindowMaxMs)}ms";
         else
-            Note(length.Line, "quorum.last_man_standing_window: ignored because last_man_standing is off");
+            ReportInformation(length.Line, "quorum.last_man_standing_window: ignored because last_man_standing is off");
         return isOn;
     }
 
-    private bool ReadSwitch(string key, string? obstacle)
+    private bool ReadFlag(string key, string? conflictingFeature)
     {
-        if (Take("quorum", key) is not { } entry || Number(entry, $"quorum.{key}", 0, 1, 0) == 0)
+        if (Take("quorum", key) is not { } entry || ParseNumber(entry, $"quorum.{key}", 0, 1, 0) == 0)
             return false;
-        if (obstacle is null)
+        if (conflictingFeature is null)
             return true;
-        Note(entry.Line, $"quorum.{key}: ignored because it conflicts with {obstacle}, which is kept");
+        ReportInformation(entry.Line, $"quorum.{key}: ignored because it conflicts with {conflictingFeature}, which is kept");
         return false;
     }
 
@@ -90,16 +90,16 @@ internal sealed partial class CorosyncImport
     {
         var (isOn, entry) = (IsOn("quorum", "auto_tie_breaker"), Take("quorum", "auto_tie_breaker_node"));
         if (isOn && !hasWitness)
-            return TieBreaker(nodes, entry, "quorum.auto_tie_breaker_node");
+            return TranslateTieBreaker(nodes, entry, "quorum.auto_tie_breaker_node");
         if (isOn)
-            Note(0, "quorum.auto_tie_breaker: ignored because the quorum device resolves an even split");
+            ReportInformation(0, "quorum.auto_tie_breaker: ignored because the quorum device resolves an even split");
         if (entry is not null)
-            Note(entry.Line, "quorum.auto_tie_breaker_node: ignored because auto_tie_breaker is off");
+            ReportInformation(entry.Line, "quorum.auto_tie_breaker_node: ignored because auto_tie_breaker is off");
         return null;
     }
 
     // Translates a tie-breaker value: "lowest", "highest", or node ids in order of preference, which become node names.
-    private string TieBreaker(List<ImportedNode> nodes, CorosyncEntry? entry, string path)
+    private string TranslateTieBreaker(List<ImportedNode> nodes, CorosyncEntry? entry, string path)
     {
         if (entry is null || entry.Value is "lowest")
             return "lowest";
@@ -110,27 +110,27 @@ internal sealed partial class CorosyncImport
         {
             var node = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(each => each.Id == id) : null;
             if (node is null)
-                Mistake(entry.Line, $"{path} is {Quoted(entry)}, but must be lowest, highest or a list of node ids from this file");
+                ReportError(entry.Line, $"{path} is {QuoteValue(entry)}, but must be lowest, highest or a list of node ids from this file");
             else if (!names.Contains($"\"{node.Name}\""))
                 names.Add($"\"{node.Name}\"");
         }
         return names.Count > 0 ? $"[{string.Join(", ", names)}]" : "lowest";
     }
 
-    private ulong? ReadExpectedVotes(ulong sum, string? obstacle)
+    private ulong? ReadExpectedVotes(ulong totalVotes, string? conflictingFeature)
     {
         if (Take("quorum", "expected_votes") is not { } entry)
             return null;
-        var expected = (ulong)Number(entry, "quorum.expected_votes", 1, VotesMax * NodesMax, 1);
-        if (expected == sum && obstacle is null)
+        var expected = (ulong)ParseNumber(entry, "quorum.expected_votes", 1, VotesMax * NodesMax, 1);
+        if (expected == totalVotes && conflictingFeature is null)
             return null; // The value equals the default.
-        var why = obstacle is not null ? $"ignored because the expected votes are derived from the nodes and {obstacle}"
-            : expected < sum ? $"{expected} is less than the nodes' {sum} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
-            : expected >= sum * 2 ? $"with {expected} expected votes, even the {sum} votes of all nodes would not be a quorum; the nodes' total is used instead"
+        var why = conflictingFeature is not null ? $"ignored because the expected votes are derived from the nodes and {conflictingFeature}"
+            : expected < totalVotes ? $"{expected} is less than the nodes' {totalVotes} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
+            : expected >= totalVotes * 2 ? $"with {expected} expected votes, even the {totalVotes} votes of all nodes would not be a quorum; the nodes' total is used instead"
             : null;
         if (why is null)
             return expected;
-        Note(entry.Line, $"quorum.expected_votes: {why}");
+        ReportInformation(entry.Line, $"quorum.expected_votes: {why}");
         return null;
     }
 }

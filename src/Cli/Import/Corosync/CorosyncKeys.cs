@@ -54,7 +54,7 @@ internal static class CorosyncKeys
         "max_network_delay", "miss_count_const", "cancel_token_hold_on_retransmit", "rrp_",
     ];
 
-    private static readonly (string Prefix, string Reason)[] Families =
+    private static readonly (string Prefix, string Reason)[] PrefixReasons =
     [
         ("totem.interface.knet_ping", Timers + ": a link is down after 0.6 x token"),
         ("totem.interface.knet_pong", Timers + ": a link is down after 0.6 x token"),
@@ -79,13 +79,13 @@ internal static class CorosyncKeys
     ];
 
     /// <summary>Returns the explanation for an unused key, given its full <paramref name="path"/>, such as <c>totem.crypto_hash</c>.</summary>
-    public static string ReasonOf(string path)
+    public static string ExplainUnusedKey(string path)
     {
         if (Reasons.TryGetValue(path, out var reason))
             return reason;
-        foreach (var (prefix, family) in Families)
+        foreach (var (prefix, prefixReason) in PrefixReasons)
             if (path.StartsWith(prefix, StringComparison.Ordinal))
-                return family;
+                return prefixReason;
         return "unknown key, not imported; either corosync also ignores it, or it is new";
     }
 }

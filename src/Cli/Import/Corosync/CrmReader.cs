@@ -17,11 +17,11 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
     public void Read(string text)
     {
         var statements = new List<(int Number, List<string> Words)>();
-        foreach (var (number, line) in Lines(text))
+        foreach (var (number, line) in ReadLogicalLines(text))
         {
             // Append a sentinel word to detect an unclosed quote, which would swallow the rest of the line, possibly including a password.
-            if (UcarpFile.ShellWords($"{line} {EndMark}") is not [.. var words, EndMark])
-                Refuse(new OriginalLine(file.Name, number, ""), "the line has an unclosed quote; close it");
+            if (UcarpFile.SplitShellWords($"{line} {EndMark}") is not [.. var words, EndMark])
+                ReportError(new OriginalLine(file.Name, number, ""), "the line has an unclosed quote; close it");
             else if (words is [var first, ..] && statements.Count > 0
                 && (Sections.Contains(first) || first.Contains('=', StringComparison.Ordinal)))
                 statements[^1].Words.AddRange(words);
@@ -32,15 +32,15 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
             if (words is ["rsc_template", var name, _, ..])
                 _templates.TryAdd(name, words[2..]);
         foreach (var (number, words) in statements)
-            ReadStatement(shown => new OriginalLine(file.Name, number, shown), words);
+            ReadStatement(displayText => new OriginalLine(file.Name, number, displayText), words);
     }
 
     private void ReadStatement(Func<string, OriginalLine> at, List<string> words)
     {
         switch (words)
         {
-            case [var kind, .. var rest] when Names(kind, rest).Any(IsSetting):
-                Refuse(at(""), $"{kind}: found a setting where a name is expected; correct the line");
+            case [var kind, .. var rest] when GetQuotableNames(kind, rest).Any(IsSetting):
+                ReportError(at(""), $"{kind}: found a setting where a name is expected; correct the line");
                 break;
             case [] or ["commit"]:
                 break;
@@ -51,10 +51,10 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
                 ReadLevels(at, rest);
                 break;
             case ["property", .. var rest]:
-                file.Properties.AddRange(Pairs(at, rest));
+                file.Properties.AddRange(ParsePairs(at, rest));
                 break;
             case ["rsc_defaults" or "op_defaults", .. var rest]:
-                file.Others.AddRange(Pairs(at, rest).Select(pair => new PacemakerItem(at($"{words[0]} {pair.Name}"))));
+                file.UnsupportedItems.AddRange(ParsePairs(at, rest).Select(pair => new PacemakerItem(at($"{words[0]} {pair.Name}"))));
                 break;
             case ["node", var id, var name, .. var rest] when id.EndsWith(':') || id.StartsWith("$id=", StringComparison.Ordinal):
                 AddNode(at, id.TrimEnd(':').Split('=')[^1], name, rest);
@@ -64,22 +64,22 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
                 break;
             case ["xml", .. var rest] when rest.Exists(static word => word.Contains("stonith", StringComparison.Ordinal)
                 || word.Contains("fencing", StringComparison.Ordinal)):
-                Refuse(at(""), $"fencing is configured as raw XML in this line; {PacemakerFile.Export}");
+                ReportError(at(""), $"fencing is configured as raw XML in this line; {PacemakerFile.ExportHint}");
                 break;
             case ["group" or "clone" or "ms" or "master", var name, .. var rest]:
                 var members = rest.TakeWhile(static word => !Sections.Contains(word)).ToList();
-                file.Parents.Add((name, members, Settings(at, rest[members.Count..], refuse: null)));
-                file.Others.Add(new PacemakerItem(at($"{words[0]} {name}")));
+                file.Parents.Add((name, members, ParseSettings(at, rest[members.Count..], reportError: null)));
+                file.UnsupportedItems.Add(new PacemakerItem(at($"{words[0]} {name}")));
                 break;
             default:
                 ReadBan(words);
-                file.Others.Add(new PacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
+                file.UnsupportedItems.Add(new PacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
                 break;
         }
     }
 
     // Returns the words of a statement that may be quoted in notes. A misplaced setting among them could expose a password.
-    private static IEnumerable<string> Names(string kind, List<string> words) => kind switch
+    private static IEnumerable<string> GetQuotableNames(string kind, List<string> words) => kind switch
     {
         "primitive" or "rsc_template" => words.Take(2),
         "group" or "clone" or "ms" or "master" => words.Take(1),
@@ -98,24 +98,24 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
             template = _templates.GetValueOrDefault(agent[1..]) ?? [];
         if (template is not [var type, .. var defaults])
         {
-            Refuse(at(""), $"primitive {name}: its template {agent[1..]} is not in the file; {PacemakerFile.Export}");
+            ReportError(at(""), $"primitive {name}: its template {agent[1..]} is not in the file; {PacemakerFile.ExportHint}");
             return;
         }
         if (!type.StartsWith("stonith:", StringComparison.Ordinal))
         {
             type = type.Split('=')[0];
-            file.Others.Add(new PacemakerItem(at($"primitive {name} ({type})"), type));
+            file.UnsupportedItems.Add(new PacemakerItem(at($"primitive {name} ({type})"), type));
             return;
         }
         var origin = at($"{type} {name}");
-        void RefuseDevice(string text) => Refuse(origin, $"{origin.Text}: {text}");
-        var own = Settings(at, words, RefuseDevice);
-        var inherited = Settings(at, defaults, RefuseDevice).FindAll(each => !own.Exists(other => other.Name == each.Name));
-        file.Devices.Add(new PacemakerDevice(origin, name, type["stonith:".Length..], [.. own, .. inherited]));
+        void ReportDeviceError(string text) => ReportError(origin, $"{origin.Text}: {text}");
+        var ownSettings = ParseSettings(at, words, ReportDeviceError);
+        var inherited = ParseSettings(at, defaults, ReportDeviceError).FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
+        file.Devices.Add(new PacemakerDevice(origin, name, type["stonith:".Length..], [.. ownSettings, .. inherited]));
     }
 
     // The "params" keyword is optional before the first parameters.
-    private static List<ForeignSetting> Settings(Func<string, OriginalLine> at, List<string> words, Action<string>? refuse)
+    private static List<ForeignSetting> ParseSettings(Func<string, OriginalLine> at, List<string> words, Action<string>? reportError)
     {
         var settings = new List<ForeignSetting>();
         void Add(string name, string value) => settings.Add(new ForeignSetting(at(name), name, value));
@@ -136,8 +136,8 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
             else
             {
                 // Do not include the word in the message, because it may be the second half of a password.
-                refuse?.Invoke("its settings contain a rule, a reference or a word that is not NAME=VALUE; quote values that contain spaces, "
-                    + $"or {PacemakerFile.Export}");
+                reportError?.Invoke("its settings contain a rule, a reference or a word that is not NAME=VALUE; quote values that contain spaces, "
+                    + $"or {PacemakerFile.ExportHint}");
                 break;
             }
         }
@@ -155,7 +155,7 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
             else if (word.EndsWith(':'))
                 (kind, target, index) = (LevelTarget.Name, word[..^1], 0);
             else if (word.Split(',') is var devices && devices.Contains(""))
-                Refuse(at(""), $"fencing_topology {word}: separate the devices of a level with commas and no spaces");
+                ReportError(at(""), $"fencing_topology {word}: separate the devices of a level with commas and no spaces");
             else
                 file.Levels.Add(new PacemakerLevel(at($"fencing_topology {$"{target} {word}".TrimStart()}"), kind, target, ++index,
                     devices));
@@ -177,17 +177,17 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
     private void AddNode(Func<string, OriginalLine> at, string id, string nameAndType, List<string> words)
     {
         var name = nameAndType.Split(':')[0];
-        file.Nodes.Add(new PacemakerNode(at($"node {name}"), id, name, [.. Pairs(at, words)]));
+        file.Nodes.Add(new PacemakerNode(at($"node {name}"), id, name, [.. ParsePairs(at, words)]));
     }
 
-    private static IEnumerable<ForeignSetting> Pairs(Func<string, OriginalLine> at, List<string> words) =>
+    private static IEnumerable<ForeignSetting> ParsePairs(Func<string, OriginalLine> at, List<string> words) =>
         from word in words
         let pair = word.Split('=', 2)
         where pair is [not "$id", _]
         select new ForeignSetting(at(pair[0]), pair[0], pair[1]);
 
     // A backslash at the end of a line continues the statement.
-    private static IEnumerable<(int Number, string Text)> Lines(string text)
+    private static IEnumerable<(int Number, string Text)> ReadLogicalLines(string text)
     {
         var lines = text.Split('\n');
         for (var index = 0; index < lines.Length; index++)
@@ -200,5 +200,5 @@ internal sealed class CrmReader(PacemakerFile file, List<ImportNote> notes)
         }
     }
 
-    private void Refuse(OriginalLine at, string text) => notes.Add(ImportNote.At(at, NoteKind.Mistake, text));
+    private void ReportError(OriginalLine at, string text) => notes.Add(ImportNote.At(at, NoteKind.Mistake, text));
 }

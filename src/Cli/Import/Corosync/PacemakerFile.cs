@@ -43,7 +43,7 @@ internal sealed record PacemakerItem(OriginalLine Origin, string Agent = "");
 internal sealed partial record PacemakerFile(string Name)
 {
     /// <summary>Instructions for exporting Pacemaker's configuration in an importable format. Appended to error messages.</summary>
-    public const string Export =
+    public const string ExportHint =
         "export the configuration as XML with cibadmin --query > cib.xml (or pcs cluster cib cib.xml) and import that file";
 
     /// <summary>The stonith resources.</summary>
@@ -58,29 +58,29 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>Cluster properties.</summary>
     public List<ForeignSetting> Properties { get; } = [];
 
-    /// <summary>The location constraints with the score -INFINITY. Each one also appears in <see cref="Others"/>.</summary>
+    /// <summary>The location constraints with the score -INFINITY. Each one also appears in <see cref="UnsupportedItems"/>.</summary>
     public List<(string Resource, string Node)> Bans { get; } = [];
 
     /// <summary>The groups and clones, each with the ids of its members and the settings that the members inherit.</summary>
     public List<(string Name, IReadOnlyList<string> Members, IReadOnlyList<ForeignSetting> Settings)> Parents { get; } = [];
 
     /// <summary>The configuration elements that are not imported and are only reported.</summary>
-    public List<PacemakerItem> Others { get; } = [];
+    public List<PacemakerItem> UnsupportedItems { get; } = [];
 
     /// <summary>Returns whether the text comes from Pacemaker or its tools, even if its format cannot be imported.</summary>
-    public static bool Is(string text) => IsXml(text) || Statement().IsMatch(text) || Pcs().IsMatch(text);
+    public static bool Recognizes(string text) => IsXml(text) || CrmStatement().IsMatch(text) || PcsText().IsMatch(text);
 
     /// <summary>Parses a Pacemaker configuration in XML or crm shell format. Errors are added to <paramref name="notes"/>.</summary>
     public static PacemakerFile Read(string file, string text, List<ImportNote> notes)
     {
-        var read = new PacemakerFile(file);
+        var parsed = new PacemakerFile(file);
         if (IsXml(text))
-            new CibReader(read, notes).Read(text);
-        else if (Pcs().IsMatch(text))
-            notes.Add(new ImportNote(0, NoteKind.Mistake, $"pcs commands and pcs output cannot be imported; {Export}") { File = file });
+            new CibReader(parsed, notes).Read(text);
+        else if (PcsText().IsMatch(text))
+            notes.Add(new ImportNote(0, NoteKind.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}") { File = file });
         else
-            new CrmReader(read, notes).Read(text);
-        return read;
+            new CrmReader(parsed, notes).Read(text);
+        return parsed;
     }
 
     /// <summary>Returns whether a constraint score is -INFINITY, which bans the resource from the node.</summary>
@@ -89,8 +89,8 @@ internal sealed partial record PacemakerFile(string Name)
     private static bool IsXml(string text) => text.TrimStart().StartsWith('<');
 
     [GeneratedRegex(@"^[ \t]*(sudo )?(crm )?(configure )?(primitive|property|rsc_template|fencing[_-]topology)\s", RegexOptions.Multiline)]
-    private static partial Regex Statement();
+    private static partial Regex CrmStatement();
 
     [GeneratedRegex(@"^[ \t]*((sudo )?pcs |Cluster Name:|Stonith Devices:|Resource: \S+ \(class=)", RegexOptions.Multiline)]
-    private static partial Regex Pcs();
+    private static partial Regex PcsText();
 }

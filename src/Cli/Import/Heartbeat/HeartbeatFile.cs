@@ -1,74 +1,74 @@
 namespace Membership.Cli.Import.Heartbeat;
 
 /// <summary>A non-empty line of a heartbeat file, split into its first word and the arguments that follow it.</summary>
-internal sealed record HeartbeatLine(OriginalLine Origin, string Word, IReadOnlyList<string> Arguments)
+internal sealed record HeartbeatLine(OriginalLine Origin, string Keyword, IReadOnlyList<string> Arguments)
 {
     /// <summary>The first argument, or null if the line has no arguments.</summary>
-    public string? First => Arguments is [var first, ..] ? first : null;
+    public string? FirstArgument => Arguments is [var first, ..] ? first : null;
 }
 
 /// <summary>Splits heartbeat's ha.cf, haresources and authkeys files into lines and words. Accepts arbitrary bytes without throwing.</summary>
 internal static class HeartbeatFile
 {
-    private static readonly char[] Blanks = [' ', '\t', '\r', '\v', '\f', '\u00a0'];   // No-break spaces appear in text copied from web pages.
-    private static readonly char[] BlanksAndCommas = [.. Blanks, ','];
+    private static readonly char[] Whitespace = [' ', '\t', '\r', '\v', '\f', '\u00a0'];   // No-break spaces appear in text copied from web pages.
+    private static readonly char[] WhitespaceAndCommas = [.. Whitespace, ','];
 
     /// <summary>Parses ha.cf, in which words are separated by whitespace or commas.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, BlanksAndCommas, joins: false).Select(WithCommasOfDevice).Select(WithoutSign).Select(WithoutPassword)];
+    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, WhitespaceAndCommas, allowsContinuation: false).Select(PreserveStonithCommas).Select(RemoveSeparator).Select(RedactSecrets)];
 
     /// <summary>Parses haresources, in which a trailing backslash continues a line.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadGroups(string file, byte[] bytes) => Read(file, bytes, Blanks, joins: true);
+    public static IReadOnlyList<HeartbeatLine> ReadGroups(string file, byte[] bytes) => Read(file, bytes, Whitespace, allowsContinuation: true);
 
     /// <summary>Parses authkeys. The key is removed from each line's display text, so that it never appears in notes.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadKeys(string file, byte[] bytes) =>
     [
-        .. Read(file, bytes, Blanks, joins: false).Select(static line => line with { Origin = line.Origin with { Text = $"{line.Word} {line.First}".TrimEnd() } }),
+        .. Read(file, bytes, Whitespace, allowsContinuation: false).Select(static line => line with { Origin = line.Origin with { Text = $"{line.Keyword} {line.FirstArgument}".TrimEnd() } }),
     ];
 
-    private static List<HeartbeatLine> Read(string file, byte[] bytes, char[] separators, bool joins)
+    private static List<HeartbeatLine> Read(string file, byte[] bytes, char[] separators, bool allowsContinuation)
     {
         var lines = new List<HeartbeatLine>();
-        var texts = ForeignText.Decode(bytes).Split('\n');
+        var texts = TextFileDecoder.Decode(bytes).Split('\n');
         for (var index = 0; index < texts.Length; index++)
         {
-            var (number, text) = (index + 1, Meaning(texts[index]));
-            while (joins && text.EndsWith('\\'))
-                text = text[..^1] + (++index < texts.Length ? " " + Meaning(texts[index]) : "");
+            var (number, text) = (index + 1, StripComment(texts[index]));
+            while (allowsContinuation && text.EndsWith('\\'))
+                text = text[..^1] + (++index < texts.Length ? " " + StripComment(texts[index]) : "");
             var words = text.Split(separators, StringSplitOptions.RemoveEmptyEntries);
             if (words.Length > 0)
-                lines.Add(new HeartbeatLine(new OriginalLine(file, number, string.Join(' ', text.Split(Blanks, StringSplitOptions.RemoveEmptyEntries))), words[0], words[1..]));
+                lines.Add(new HeartbeatLine(new OriginalLine(file, number, string.Join(' ', text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries))), words[0], words[1..]));
         }
         return lines;
     }
 
     /// <summary>Removes the separator from a directive written as <c>deadtime = 10</c> or <c>deadtime: 10</c>.</summary>
-    private static HeartbeatLine WithoutSign(HeartbeatLine line)
+    private static HeartbeatLine RemoveSeparator(HeartbeatLine line)
     {
-        var sign = line.Word.AsSpan().IndexOfAny(':', '=');
-        if (sign <= 0)
+        var separator = line.Keyword.AsSpan().IndexOfAny(':', '=');
+        if (separator <= 0)
             return line.Arguments is ["=" or ":", ..] ? line with { Arguments = [.. line.Arguments.Skip(1)] } : line;
-        var rest = line.Word[(sign + 1)..];
-        return line with { Word = line.Word[..sign], Arguments = rest.Length == 0 ? line.Arguments : [rest, .. line.Arguments] };
+        var rest = line.Keyword[(separator + 1)..];
+        return line with { Keyword = line.Keyword[..separator], Arguments = rest.Length == 0 ? line.Arguments : [rest, .. line.Arguments] };
     }
 
     /// <summary>Splits a <c>stonith_host</c> line on whitespace only, because a password or a host list may contain commas.</summary>
-    private static HeartbeatLine WithCommasOfDevice(HeartbeatLine line) =>
-        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Word && HeartbeatWords.Meant(word) == "stonith_host"
+    private static HeartbeatLine PreserveStonithCommas(HeartbeatLine line) =>
+        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Keyword && HeartbeatDirectives.FindIntended(word) == "stonith_host"
             ? line with { Arguments = rest }
             : line;
 
     /// <summary>Removes the values from the display text of <c>stonith_host</c> and <c>env</c> lines, because they may be secrets.</summary>
-    private static HeartbeatLine WithoutPassword(HeartbeatLine line) => (HeartbeatWords.Meant(line.Word), line.Arguments) switch
+    private static HeartbeatLine RedactSecrets(HeartbeatLine line) => (HeartbeatDirectives.FindIntended(line.Keyword), line.Arguments) switch
     {
         ("stonith_host", [var user, var type, _, ..]) =>
-            line with { Origin = line.Origin with { Text = $"{line.Word} {user} {type} ..." } },
-        ("env", [var variable, ..]) => line with { Origin = line.Origin with { Text = $"{line.Word} {variable.Split('=')[0]}=..." } },
+            line with { Origin = line.Origin with { Text = $"{line.Keyword} {user} {type} ..." } },
+        ("env", [var variable, ..]) => line with { Origin = line.Origin with { Text = $"{line.Keyword} {variable.Split('=')[0]}=..." } },
         _ => line,
     };
 
-    private static string Meaning(string line)
+    private static string StripComment(string line)
     {
         var comment = line.IndexOf('#', StringComparison.Ordinal);
-        return (comment < 0 ? line : line[..comment]).Trim(Blanks);
+        return (comment < 0 ? line : line[..comment]).Trim(Whitespace);
     }
 }

@@ -10,13 +10,13 @@ internal sealed record HeartbeatHost(
     string Folder, IReadOnlyList<HeartbeatLine> Directives, IReadOnlyList<HeartbeatLine>? Groups, IReadOnlyList<HeartbeatLine>? Keys, UnixFileMode KeysMode)
 {
     /// <summary>The name of heartbeat's main configuration file, which lists the nodes.</summary>
-    public const string Main = "ha.cf";
+    public const string MainFile = "ha.cf";
 
     /// <summary>The name of the file that defines the resource groups and their preferred nodes.</summary>
-    public const string Resources = "haresources";
+    public const string ResourcesFile = "haresources";
 
     /// <summary>The name of the file that contains the authentication keys.</summary>
-    public const string Secrets = "authkeys";
+    public const string KeysFile = "authkeys";
 
     /// <summary>Returns the path of a file in this node's configuration directory.</summary>
     public string PathOf(string file) => Path.Combine(Folder, file);
@@ -27,7 +27,7 @@ internal sealed record HeartbeatConfiguration(IReadOnlyList<HeartbeatHost> Hosts
 {
     public string Name => string.Join(" and ", Hosts.Select(static host => host.Folder));
 
-    public IReadOnlyList<string> HostNames => HeartbeatImport.HostNames(Hosts);
+    public IReadOnlyList<string> HostNames => HeartbeatImport.FindHostNames(Hosts);
 
-    public ImportedConfiguration? Translate(ImportChoices choices, List<ImportNote> notes) => HeartbeatImport.Run(Hosts, choices, notes);
+    public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes) => HeartbeatImport.Run(Hosts, options, notes);
 }

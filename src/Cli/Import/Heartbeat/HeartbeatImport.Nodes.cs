@@ -12,24 +12,24 @@ internal sealed partial class HeartbeatImport
     /// <param name="Peers">The peer addresses given by <c>ucast</c> lines for the interface.</param>
     private sealed record Medium(string Interface, OriginalLine Origin, List<IPAddress> Peers);
 
-    private List<ImportedNode> ReadNodes(IReadOnlyList<HeartbeatHost> others)
+    private List<ImportedNode> ReadNodes(IReadOnlyList<HeartbeatHost> otherHosts)
     {
         var names = new List<(string Name, OriginalLine Origin)>();
-        foreach (var line in _directives.Where(static line => line.Word == "node"))
+        foreach (var line in _directives.Where(static line => line.Keyword == "node"))
             foreach (var name in line.Arguments)
-                if (!ConfigInitCommand.IsName(name))
-                    Mistake(line.Origin, $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
+                if (!ConfigInitCommand.IsValidName(name))
+                    ReportError(line.Origin, $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
                 else if (names.Count <= NodesMax && !names.Exists(known => IsSameHost(known.Name, name)))
-                    names.Add((IsSameHost(name, _choices.Machine.HostName) ? _choices.Machine.HostName : name, line.Origin));
+                    names.Add((IsSameHost(name, _options.Machine.HostName) ? _options.Machine.HostName : name, line.Origin));
         if (names.Count == 0)
-            Mistake(new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
+            ReportError(new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
         if (names.Count > NodesMax)
-            Mistake(names[NodesMax].Origin, $"there are more than {NodesMax} nodes");
-        if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0 && !names.Exists(each => IsSameHost(each.Name, _choices.Machine.HostName)))
-            Mistake(names[0].Origin, $"this host, {_choices.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
+            ReportError(names[NodesMax].Origin, $"there are more than {NodesMax} nodes");
+        if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0 && !names.Exists(each => IsSameHost(each.Name, _options.Machine.HostName)))
+            ReportError(names[0].Origin, $"this host, {_options.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
 
-        var media = ReadMedia(others);
-        var links = _choices.Nodes.Count > 0 ? LinksAsChosen(names, media) : LinksOf(names, media);
+        var media = ReadMedia(otherHosts);
+        var links = _options.Nodes.Count > 0 ? LinksFromCommandLine(names, media) : DiscoverLinks(names, media);
         return
         [
             .. names.Select((each, index) => new ImportedNode(index + 1, each.Name, links.GetValueOrDefault(each.Name) ?? [], 1)
@@ -41,10 +41,10 @@ internal sealed partial class HeartbeatImport
 
     private static bool IsSameHost(string left, string right) => string.Equals(left, right, StringComparison.OrdinalIgnoreCase);
 
-    private List<Medium> ReadMedia(IReadOnlyList<HeartbeatHost> others)
+    private List<Medium> ReadMedia(IReadOnlyList<HeartbeatHost> otherHosts)
     {
         var media = new List<Medium>();
-        Medium On(string name, OriginalLine origin)
+        Medium GetOrAddMedium(string name, OriginalLine origin)
         {
             if (media.Find(medium => medium.Interface == name) is { } known)
                 return known;
@@ -52,33 +52,33 @@ internal sealed partial class HeartbeatImport
             return media[^1];
         }
         foreach (var line in _directives)
-            switch (line.Word)
+            switch (line.Keyword)
             {
                 case "bcast" or "udp":
                     foreach (var name in line.Arguments)
-                        On(name, line.Origin);
+                        GetOrAddMedium(name, line.Origin);
                     break;
                 case "mcast" or "mcast6" when line.Arguments.Count > 0:
-                    On(line.Arguments[0], line.Origin);
+                    GetOrAddMedium(line.Arguments[0], line.Origin);
                     break;
                 case "ucast" or "ucast6" when line.Arguments.Count > 1:
-                    On(line.Arguments[0], line.Origin).Peers.AddRange(AddressesOf(line.Arguments[1]));
+                    GetOrAddMedium(line.Arguments[0], line.Origin).Peers.AddRange(ParseOrResolve(line.Arguments[1]));
                     break;
                 case "ucast" or "ucast6" or "mcast" or "mcast6":
-                    Mistake(line.Origin, $"{line.Origin.Text}: the interface or address is missing; use for example: ucast eth0 10.0.0.2");
+                    ReportError(line.Origin, $"{line.Origin.Text}: the interface or address is missing; use for example: ucast eth0 10.0.0.2");
                     break;
                 case "serial":
-                    Decide(line.Origin, $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
+                    ReportActionNeeded(line.Origin, $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
                     break;
             }
-        foreach (var line in others.SelectMany(static host => host.Directives).Where(static line => line.Word is "ucast" or "ucast6" && line.Arguments.Count > 1))
-            media.Find(medium => medium.Interface == line.Arguments[0])?.Peers.AddRange(AddressesOf(line.Arguments[1]));
+        foreach (var line in otherHosts.SelectMany(static host => host.Directives).Where(static line => line.Keyword is "ucast" or "ucast6" && line.Arguments.Count > 1))
+            media.Find(medium => medium.Interface == line.Arguments[0])?.Peers.AddRange(ParseOrResolve(line.Arguments[1]));
         return media;
     }
 
-    private IEnumerable<IPAddress> AddressesOf(string text) => ForeignAddress.Parse(text) is { } address ? [address] : Known(text).Take(1);
+    private IEnumerable<IPAddress> ParseOrResolve(string text) => ForeignAddress.Parse(text) is { } address ? [address] : ResolvedAddresses(text).Take(1);
 
     /// <summary>Returns the resolved addresses of a host name, IPv4 first, excluding loopback addresses.</summary>
-    private IEnumerable<IPAddress> Known(string name) =>
-        _choices.Addresses.GetValueOrDefault(name, []).Where(static each => !IPAddress.IsLoopback(each)).OrderBy(static each => each.AddressFamily == AddressFamily.InterNetwork ? 0 : 1);
+    private IEnumerable<IPAddress> ResolvedAddresses(string name) =>
+        _options.Addresses.GetValueOrDefault(name, []).Where(static each => !IPAddress.IsLoopback(each)).OrderBy(static each => each.AddressFamily == AddressFamily.InterNetwork ? 0 : 1);
 }

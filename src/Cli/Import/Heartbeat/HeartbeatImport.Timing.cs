@@ -15,32 +15,32 @@ internal sealed partial class HeartbeatImport
     // Failover takes about 1.08 times the token timeout, so using deadtime as the token timeout preserves the failover time that the operator expects.
     private (TimeSpan Deadtime, IReadOnlyList<OriginalLine> Origins) ReadDeadtime()
     {
-        var (keepalive, deadtime) = (Time("keepalive", KeepaliveDefault), Time("deadtime", DeadtimeDefault));
-        var line = Last("deadtime") ?? Last("keepalive");
+        var (keepalive, deadtime) = (ReadDuration("keepalive", KeepaliveDefault), ReadDuration("deadtime", DeadtimeDefault));
+        var line = FindLastDirective("deadtime") ?? FindLastDirective("keepalive");
         if (deadtime <= 2 * keepalive && line is not null)
-            Mistake(line.Origin, $"deadtime is {deadtime.TotalSeconds:0.###} s, but must be more than twice keepalive ({keepalive.TotalSeconds:0.###} s)");
-        if (Last("keepalive") is { } beat)
-            Note(beat.Origin, $"{beat.Origin.Text}: derived from the timing setting and not configurable");
+            ReportError(line.Origin, $"deadtime is {deadtime.TotalSeconds:0.###} s, but must be more than twice keepalive ({keepalive.TotalSeconds:0.###} s)");
+        if (FindLastDirective("keepalive") is { } keepaliveLine)
+            ReportInformation(keepaliveLine.Origin, $"{keepaliveLine.Origin.Text}: derived from the timing setting and not configurable");
         if (deadtime > TimeSpan.FromSeconds(2))
-            Note(Last("deadtime")?.Origin ?? new OriginalLine(_host.PathOf(HeartbeatHost.Main), 0, ""), $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
-        return (deadtime, Last("deadtime") is { } written ? [written.Origin] : []);
+            ReportInformation(FindLastDirective("deadtime")?.Origin ?? new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
+        return (deadtime, FindLastDirective("deadtime") is { } written ? [written.Origin] : []);
     }
 
     // If initdead is not set, heartbeat derives it from deadtime.
     private (TimeSpan Wait, IReadOnlyList<OriginalLine> Origins) ReadStartWait(TimeSpan deadtime)
     {
         var derived = deadtime.TotalSeconds > 10 ? deadtime : deadtime.TotalSeconds < 6 ? TimeSpan.FromSeconds(12) : 2 * deadtime;
-        if (Last("initdead") is not { } line)
+        if (FindLastDirective("initdead") is not { } line)
             return (derived < StartWaitMax ? derived : StartWaitMax, []);
-        var wait = Time("initdead", derived);
+        var wait = ReadDuration("initdead", derived);
         if (wait < deadtime)
-            Mistake(line.Origin, $"initdead is {wait.TotalSeconds:0.###} s, but must not be less than deadtime ({deadtime.TotalSeconds:0.###} s)");
+            ReportError(line.Origin, $"initdead is {wait.TotalSeconds:0.###} s, but must not be less than deadtime ({deadtime.TotalSeconds:0.###} s)");
         return (wait < StartWaitMax ? wait : StartWaitMax, [line.Origin]);
     }
 
-    private TimeSpan Time(string word, TimeSpan fallback)
+    private TimeSpan ReadDuration(string directive, TimeSpan fallback)
     {
-        if (Last(word) is not { } line)
+        if (FindLastDirective(directive) is not { } line)
             return fallback;
         var text = string.Concat(line.Arguments).ToLowerInvariant();
         var number = string.Concat(text.TakeWhile(static letter => char.IsAsciiDigit(letter) || letter == '.'));
@@ -48,47 +48,47 @@ internal sealed partial class HeartbeatImport
         var factor = Array.Find(Units, each => each.Unit == unit || each.Unit + "s" == unit).Seconds;
         if (factor > 0 && double.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value > 0 && value * factor < TimeSpan.FromDays(1).TotalSeconds)
             return TimeSpan.FromSeconds(value * factor);
-        Mistake(line.Origin, $"{word} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {word} 10, or milliseconds, as in {word} 500ms");
+        ReportError(line.Origin, $"{directive} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {directive} 10, or milliseconds, as in {directive} 500ms");
         return fallback;
     }
 
     // The old keys are not reused. They are validated anyway, because an authkeys file that heartbeat rejects cannot come from a working cluster.
     private void CheckKeys()
     {
-        var file = new OriginalLine(_host.PathOf(HeartbeatHost.Secrets), 0, "");
+        var file = new OriginalLine(_host.PathOf(HeartbeatHost.KeysFile), 0, "");
         if (_host.Keys is not { } lines)
         {
-            Mistake(file, "authkeys is missing; copy it from /etc/ha.d too");
+            ReportError(file, "authkeys is missing; copy it from /etc/ha.d too");
             return;
         }
         if ((_host.KeysMode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) != 0)
-            Mistake(file, "authkeys is readable by other users, which heartbeat rejects; run: chmod 600 authkeys");
-        OriginalLine? choice = null;
-        string? chosen = null;
+            ReportError(file, "authkeys is readable by other users, which heartbeat rejects; run: chmod 600 authkeys");
+        OriginalLine? authLine = null;
+        string? selectedKey = null;
         foreach (var line in lines)
         {
-            if (line.Word == "auth")
+            if (line.Keyword == "auth")
             {
-                (choice, chosen) = (line.Origin, line.First);
+                (authLine, selectedKey) = (line.Origin, line.FirstArgument);
                 continue;
             }
-            if (!byte.TryParse(line.Word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > 15)
-                Mistake(line.Origin, "the line must begin with auth or with a key number from 0 to 15, for example: 1 sha1 KEY");
-            var (method, isChosen) = (line.First, line.Word == chosen);
-            if (isChosen)
-                chosen = "";   // An empty string marks that the selected key was found after the auth line.
+            if (!byte.TryParse(line.Keyword, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > 15)
+                ReportError(line.Origin, "the line must begin with auth or with a key number from 0 to 15, for example: 1 sha1 KEY");
+            var (method, isSelected) = (line.FirstArgument, line.Keyword == selectedKey);
+            if (isSelected)
+                selectedKey = "";   // An empty string marks that the selected key was found after the auth line.
             if (method is not ("crc" or "md5" or "sha1"))
-                Mistake(line.Origin, "the key number must be followed by the method crc, md5 or sha1, for example: 1 sha1 KEY");
+                ReportError(line.Origin, "the key number must be followed by the method crc, md5 or sha1, for example: 1 sha1 KEY");
             else if (method != "crc" && line.Arguments.Count < 2)
-                Mistake(line.Origin, $"{method} must be followed by a key");
-            else if (method == "crc" && line.Arguments.Count > 1 && isChosen)
-                Mistake(line.Origin, $"crc takes no key, so heartbeat rejects this line; use: {line.Word} crc");
+                ReportError(line.Origin, $"{method} must be followed by a key");
+            else if (method == "crc" && line.Arguments.Count > 1 && isSelected)
+                ReportError(line.Origin, $"crc takes no key, so heartbeat rejects this line; use: {line.Keyword} crc");
             if (method == "crc")
-                Note(line.Origin, "crc: anyone on the network could impersonate a node; all cluster traffic is now encrypted and authenticated");
+                ReportInformation(line.Origin, "crc: anyone on the network could impersonate a node; all cluster traffic is now encrypted and authenticated");
         }
-        if (choice is null)
-            Mistake(file, "there is no \"auth N\" line to select the signing key; for example, add auth 1 above the line that begins with 1");
-        else if (chosen != "")
-            Mistake(choice, $"auth selects key {chosen}, which is not defined below that line; use the number of a key that is");
+        if (authLine is null)
+            ReportError(file, "there is no \"auth N\" line to select the signing key; for example, add auth 1 above the line that begins with 1");
+        else if (selectedKey != "")
+            ReportError(authLine, $"auth selects key {selectedKey}, which is not defined below that line; use the number of a key that is");
     }
 }

@@ -12,44 +12,44 @@ internal static class HeartbeatScripts
     private const int DelayMarginSeconds = 60;
 
     /// <summary>The scripts that manage storage which two nodes must never write to at the same time.</summary>
-    private static readonly string[] Disks =
+    private static readonly string[] DiskScripts =
         ["Filesystem", "drbddisk", "drbdupper", "drbdlinks", "LVM", "LVM2", "Raid1", "ServeRAID", "ICP", "LinuxSCSI", "datadisk"];
 
     /// <summary>The disk scripts whose status action only reads kernel state. They remain monitored, because the status check detects a disk in use on a standby node and confirms each stop.</summary>
-    private static readonly string[] Monitored = ["Filesystem", "drbddisk", "drbdupper", "LVM"];
+    private static readonly string[] MonitoredScripts = ["Filesystem", "drbddisk", "drbdupper", "LVM"];
 
     /// <summary>The scripts included in the heartbeat package.</summary>
-    private static readonly string[] Shipped =
+    private static readonly string[] PackagedScripts =
     [
         "apache", "AudibleAlarm", "db2", "Delay", "Filesystem", "ICP", "ids", "IPsrcaddr", "LinuxSCSI", "LVM", "MailTo", "OCF",
         "portblock", "Raid1", "SendArp", "ServeRAID", "WAS", "WinPopup", "Xinetd",
     ];
 
     /// <summary>Returns whether a script, given by name or path, gives a node access to a disk.</summary>
-    public static bool IsDisk(string script) => Disks.Contains(Path.GetFileName(script));
+    public static bool IsDisk(string script) => DiskScripts.Contains(Path.GetFileName(script));
 
     /// <summary>Returns whether the script's status action should be polled as a health check.</summary>
-    public static bool IsMonitored(string script) => Monitored.Contains(NameInFolder(script));
+    public static bool IsMonitored(string script) => MonitoredScripts.Contains(StripResourceDirectory(script));
 
     /// <summary>Returns advice for a script that is not installed on this host.</summary>
-    public static string WhenMissing(string script) =>
-        Shipped.Contains(script) ? "this heartbeat script is not installed on this host; keep the heartbeat package installed on both nodes"
+    public static string DescribeMissingScript(string script) =>
+        PackagedScripts.Contains(script) ? "this heartbeat script is not installed on this host; keep the heartbeat package installed on both nodes"
         : script is "drbddisk" or "drbdupper"
             ? "this DRBD script is not installed on this host; keep the drbd-utils package installed on both nodes"
         : $"this host has no script or systemd unit with that name; if it is a unit on the nodes, use type: systemd, unit: {script}";
 
     /// <summary>Creates the resource that invokes a script.</summary>
-    public static ImportedResource Resource(string name, string script, IReadOnlyList<string> arguments)
+    public static ImportedResource CreateResource(string name, string script, IReadOnlyList<string> arguments)
     {
         // AudibleAlarm becomes a hook, because its stop action always fails once its background loop has been killed. All of a script's processes are killed when the lease expires.
-        if (NameInFolder(script) == "AudibleAlarm")
+        if (StripResourceDirectory(script) == "AudibleAlarm")
             return new ImportedResource(name, "hook").With(
-                ("started", List([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
-                ("stopped", List([$"{Folder}/AudibleAlarm", .. arguments, "stop"])));
+                ("started", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
+                ("stopped", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "stop"])));
         var resource = new ImportedResource(name, "script").With(("script", ImportedConfiguration.Quote(script)));
         if (arguments.Count > 0)
-            resource = resource.With(("arguments", List(arguments)));
-        if (NameInFolder(script) == "Delay")
+            resource = resource.With(("arguments", FormatYamlList(arguments)));
+        if (StripResourceDirectory(script) == "Delay")
             resource = resource.With(
                 ("environment", "{ OCF_RESKEY_mondelay: \"0\" }"),   // Otherwise every status call would sleep for 30 s.
                 ("start_timeout", DelayTimeout(arguments.ElementAtOrDefault(0), 20)),
@@ -57,15 +57,15 @@ internal static class HeartbeatScripts
         return (IsMonitored(script) ? resource : resource.With(("monitor", "false"))).With(("status", "text"));
     }
 
-    private static string NameInFolder(string script) =>
+    private static string StripResourceDirectory(string script) =>
         Path.GetDirectoryName(script) is Folder or "/etc/heartbeat/resource.d" ? Path.GetFileName(script) : script;
 
     private static string DelayTimeout(string? argument, double fallback)
     {
         var isNumber = double.TryParse(argument, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && double.IsFinite(seconds);
-        return PowerTimes.Text(TimeSpan.FromSeconds(Math.Min((isNumber ? seconds : fallback) + DelayMarginSeconds, TimeoutMaxSeconds)));
+        return FenceTimeouts.Format(TimeSpan.FromSeconds(Math.Min((isNumber ? seconds : fallback) + DelayMarginSeconds, TimeoutMaxSeconds)));
     }
 
-    private static string List(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(ImportedConfiguration.Quote))}]";
+    private static string FormatYamlList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(ImportedConfiguration.Quote))}]";
 }

@@ -13,7 +13,7 @@ internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> 
     public IReadOnlyList<string> Words { get; } = words;
 
     /// <summary>The lines nested in this statement's braces.</summary>
-    public List<KeepalivedLine> Lines { get; } = [];
+    public List<KeepalivedLine> Children { get; } = [];
 
     /// <summary>The statement's keyword, which is its first word.</summary>
     public string Key => Words[0];
@@ -28,15 +28,15 @@ internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> 
     public bool IsReported { get; set; }
 
     /// <summary>Finds the last nested line with the given keyword, which is the one that keepalived applies, and marks it as used.</summary>
-    public KeepalivedLine? Last(string key) => Lines.FindLast(line => line.Key == key)?.Use();
+    public KeepalivedLine? UseLast(string key) => Children.FindLast(line => line.Key == key)?.MarkUsed();
 
     /// <summary>Returns the entries of all nested sections that have one of the given keywords, and marks them as used.</summary>
-    public List<KeepalivedLine> Entries(params string[] keys) =>
-        [.. Lines.Where(line => keys.Contains(line.Key)).SelectMany(static section => section.Use().Lines)
-            .Select(static line => line.Use())];
+    public List<KeepalivedLine> UseEntries(params string[] keys) =>
+        [.. Children.Where(line => keys.Contains(line.Key)).SelectMany(static section => section.MarkUsed().Children)
+            .Select(static line => line.MarkUsed())];
 
     /// <summary>Marks this line as used by the importer and returns it.</summary>
-    public KeepalivedLine Use()
+    public KeepalivedLine MarkUsed()
     {
         IsUsed = true;
         return this;
@@ -49,44 +49,44 @@ internal static partial class KeepalivedFile
     private const int DepthMax = 16;
 
     /// <summary>Returns whether the text contains a section that is specific to keepalived.</summary>
-    public static bool Is(string text) => AnySection().IsMatch(text);
+    public static bool Recognizes(string text) => AnySection().IsMatch(text);
 
     /// <summary>Returns the non-empty lines of a file, with comments removed.</summary>
-    public static IReadOnlyList<OriginalLine> Lines(string file, byte[] bytes) =>
+    public static IReadOnlyList<OriginalLine> ReadLines(string file, byte[] bytes) =>
     [
-        .. ForeignText.Decode(bytes).Split('\n').Select((text, index) => new OriginalLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
+        .. TextFileDecoder.Decode(bytes).Split('\n').Select((text, index) => new OriginalLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
     ];
 
     /// <summary>Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.</summary>
     public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<OriginalLine> lines, List<ImportNote> notes)
     {
-        if (Placeholder.Find(lines) is { Count: > 0 } gaps)
+        if (Placeholder.Find(lines) is { Count: > 0 } placeholderErrors)
         {
-            notes.AddRange(gaps);
+            notes.AddRange(placeholderErrors);
             return [];
         }
         var root = new KeepalivedLine(new OriginalLine("", 0, ""), [""]);
-        var open = new Stack<KeepalivedLine>([root]);
+        var openSections = new Stack<KeepalivedLine>([root]);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var line in lines)
         {
-            string Filled(string text) => Parameter().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
+            string ExpandParameters(string text) => Parameter().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
             if (Definition().Match(line.Text) is { Success: true } definition)
-                values[definition.Groups[1].Value] = Filled(line.Text[definition.Length..]);
+                values[definition.Groups[1].Value] = ExpandParameters(line.Text[definition.Length..]);
             else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{Shown([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
+                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
             else
-                Read(line, Filled(line.Text), open, notes);
+                ParseLine(line, ExpandParameters(line.Text), openSections, notes);
         }
-        if (open.Count > 1)
-            notes.Add(ImportNote.At(open.Peek().Origin, NoteKind.Mistake, $"{open.Peek().Origin.Text}: the opening brace is never closed"));
-        return root.Lines;
+        if (openSections.Count > 1)
+            notes.Add(ImportNote.At(openSections.Peek().Origin, NoteKind.Mistake, $"{openSections.Peek().Origin.Text}: the opening brace is never closed"));
+        return root.Children;
     }
 
-    private static void Read(OriginalLine line, string text, Stack<KeepalivedLine> open, List<ImportNote> notes)
+    private static void ParseLine(OriginalLine line, string text, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
     {
         var words = new List<string>();
-        foreach (var word in Words(text).Append("\n"))
+        foreach (var word in Tokenize(text).Append("\n"))
         {
             if (word is not ("{" or "}" or "\n"))
             {
@@ -94,12 +94,12 @@ internal static partial class KeepalivedFile
                 continue;
             }
             if (words.Count > 0)
-                open.Peek().Lines.Add(new KeepalivedLine(line with { Text = Shown(words) }, [.. words]));
+                openSections.Peek().Children.Add(new KeepalivedLine(line with { Text = FormatRedacted(words) }, [.. words]));
             words.Clear();
-            if (word == "{" && open.Count <= DepthMax && open.Peek().Lines.Count > 0)
-                open.Push(open.Peek().Lines[^1]);   // The opening brace may be on its own line.
-            else if (word == "}" && open.Count > 1)
-                open.Pop();
+            if (word == "{" && openSections.Count <= DepthMax && openSections.Peek().Children.Count > 0)
+                openSections.Push(openSections.Peek().Children[^1]);   // The opening brace may be on its own line.
+            else if (word == "}" && openSections.Count > 1)
+                openSections.Pop();
             else if (word is "{" or "}")
                 notes.Add(ImportNote.At(line, NoteKind.Mistake, word == "}" ? "the closing brace has no matching opening brace" : "the opening brace does not belong to any statement"));
         }
@@ -115,7 +115,7 @@ internal static partial class KeepalivedFile
     [GeneratedRegex(@"\$\{?([A-Za-z_]\w*)\}?")]
     private static partial Regex Parameter();
 
-    private static string Shown(List<string> words) =>
+    private static string FormatRedacted(List<string> words) =>
         string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);
 
     // Returns the quote character that is open after this character. Both single and double quotes protect whitespace and comment characters.
@@ -132,7 +132,7 @@ internal static partial class KeepalivedFile
         return line;
     }
 
-    private static IEnumerable<string> Words(string line)
+    private static IEnumerable<string> Tokenize(string line)
     {
         var word = new StringBuilder();
         var quote = '\0';

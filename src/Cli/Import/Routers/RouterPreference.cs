@@ -9,62 +9,62 @@ namespace Membership.Cli.Import.Routers;
 internal sealed record RouterPreference(IReadOnlyList<string> Order, string Failback);
 
 /// <summary>Determines which node each imported file belongs to, and derives each virtual IP's preferred nodes from the priorities in those files.</summary>
-internal sealed class RouterPreferences
+internal sealed class RouterPreferenceResolver
 {
-    private readonly IReadOnlyList<RouterMachine> _machines;
+    private readonly IReadOnlyList<RouterHost> _hosts;
     private readonly IReadOnlyList<ImportedNode> _nodes;
-    private readonly string?[] _owners;
+    private readonly string?[] _nodeNameByFile;
 
-    /// <param name="machines">The virtual routers in each node's files.</param>
+    /// <param name="hosts">The virtual routers in each node's files.</param>
     /// <param name="nodes">The cluster nodes. There must be at least one.</param>
-    /// <param name="here">The host on which the import runs.</param>
-    public RouterPreferences(IReadOnlyList<RouterMachine> machines, IReadOnlyList<ImportedNode> nodes, ThisMachine here)
+    /// <param name="localHost">The host on which the import runs.</param>
+    public RouterPreferenceResolver(IReadOnlyList<RouterHost> hosts, IReadOnlyList<ImportedNode> nodes, LocalHost localHost)
     {
-        (_machines, _nodes, _owners) = (machines, nodes, new string?[machines.Count]);
-        Claim(machine => machine.Routers.Select(router => NodeAt(router.Source)).FirstOrDefault(static name => name is not null));
-        Claim(machine => machine.Routers.Select(static router => router.Peers).FirstOrDefault(static peers => peers.Count > 0) is { } peers && nodes.Where(node => !peers.Any(peer => node.Name == NodeAt(peer))).ToList() is [var other] ? other.Name : null);
-        for (var surest = 0; surest < machines.Max(static machine => machine.Names.Count); surest++)
-            Claim(machine => machine.Names.ElementAtOrDefault(surest));
-        if (machines.Count == 1)
-            Claim(_ => here.HostName);
-        for (var index = 0; index < machines.Count; index++)   // Assume that the remaining files were given in node order.
-            _owners[index] ??= nodes.Select(static node => node.Name).Except(_owners).FirstOrDefault() ?? nodes[^1].Name;
+        (_hosts, _nodes, _nodeNameByFile) = (hosts, nodes, new string?[hosts.Count]);
+        AssignFilesToNodes(machine => machine.Routers.Select(router => FindNodeByAddress(router.Source)).FirstOrDefault(static name => name is not null));
+        AssignFilesToNodes(machine => machine.Routers.Select(static router => router.Peers).FirstOrDefault(static peers => peers.Count > 0) is { } peers && nodes.Where(node => !peers.Any(peer => node.Name == FindNodeByAddress(peer))).ToList() is [var other] ? other.Name : null);
+        for (var nameIndex = 0; nameIndex < hosts.Max(static machine => machine.CandidateNames.Count); nameIndex++)
+            AssignFilesToNodes(machine => machine.CandidateNames.ElementAtOrDefault(nameIndex));
+        if (hosts.Count == 1)
+            AssignFilesToNodes(_ => localHost.HostName);
+        for (var index = 0; index < hosts.Count; index++)   // Assume that the remaining files were given in node order.
+            _nodeNameByFile[index] ??= nodes.Select(static node => node.Name).Except(_nodeNameByFile).FirstOrDefault() ?? nodes[^1].Name;
     }
 
     /// <summary>Returns the preference for one virtual router. Adds a note to <paramref name="notes"/> if another node's file is needed to determine it.</summary>
-    public RouterPreference Of(VirtualRouter router, List<ImportNote> notes)
+    public RouterPreference Resolve(VirtualRouter router, List<ImportNote> notes)
     {
-        var ranked = _machines.Select((machine, index) => (Router: machine.Same(router), Owner: _owners[index]!)).Where(static each => each.Router is not null)
-            .Select(each => (Node: NodeAt(each.Router!.Source) ?? each.Owner, Router: each.Router!)).DistinctBy(static each => each.Node)
-            .OrderByDescending(static each => each.Router.Rank ?? 0).ThenByDescending(static each => each.Router.IsFirst ?? false).ToList();
+        var ranked = _hosts.Select((machine, index) => (Router: machine.FindMatchingRouter(router), Owner: _nodeNameByFile[index]!)).Where(static each => each.Router is not null)
+            .Select(each => (Node: FindNodeByAddress(each.Router!.Source) ?? each.Owner, Router: each.Router!)).DistinctBy(static each => each.Node)
+            .OrderByDescending(static each => each.Router.Priority ?? 0).ThenByDescending(static each => each.Router.StartsAsMaster ?? false).ToList();
         if (ranked is [var (node, only)])
-            return OfOne(node, only, notes);
+            return ResolveFromSingleFile(node, only, notes);
         // Only a node with a strictly higher priority preempts. Otherwise, prefer the node that starts as master.
-        var returns = ranked[0].Router.Preempts && ranked[0].Router.Rank > ranked[1].Router.Rank;
-        var order = returns ? ranked : [.. ranked.OrderByDescending(static each => each.Router.IsFirst ?? false)];
-        return new RouterPreference([.. order.Select(static each => each.Node)], returns ? Failback(ranked[0].Router) : "never");
+        var failsBack = ranked[0].Router.Preempts && ranked[0].Router.Priority > ranked[1].Router.Priority;
+        var order = failsBack ? ranked : [.. ranked.OrderByDescending(static each => each.Router.StartsAsMaster ?? false)];
+        return new RouterPreference([.. order.Select(static each => each.Node)], failsBack ? FormatFailback(ranked[0].Router) : "never");
     }
 
-    private static RouterPreference OfOne(string node, VirtualRouter router, List<ImportNote> notes)
+    private static RouterPreference ResolveFromSingleFile(string node, VirtualRouter router, List<ImportNote> notes)
     {
-        var preference = new RouterPreference(router.IsFirst is true ? [node] : [], Failback(router));
-        if (router.RankText is { } rank && router.Follows is null)
-            notes.Add(ImportNote.At(router.Origin, NoteKind.Decision, router.IsFirst is true
+        var preference = new RouterPreference(router.StartsAsMaster is true ? [node] : [], FormatFailback(router));
+        if (router.PriorityText is { } rank && router.ColocatedWith is null)
+            notes.Add(ImportNote.At(router.Origin, NoteKind.Decision, router.StartsAsMaster is true
                 ? $"{router.Name} ({rank}): {node} is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too to have the priorities compared"
                 : $"{router.Name} ({rank}): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [{ImportedConfiguration.Quote(node)}], failback: {preference.Failback} if {node} has the higher priority"));
         return preference;
     }
 
-    private static string Failback(VirtualRouter router) =>
+    private static string FormatFailback(VirtualRouter router) =>
         !router.Preempts ? "never" : router.PreemptDelay >= TimeSpan.FromSeconds(1) ? string.Create(CultureInfo.InvariantCulture, $"after {(int)router.PreemptDelay.TotalSeconds}s") : "always";
 
-    private string? NodeAt(IPAddress? address) => address is null ? null : _nodes.FirstOrDefault(node => node.Links.Any(link => link.Address.Equals(address)))?.Name;
+    private string? FindNodeByAddress(IPAddress? address) => address is null ? null : _nodes.FirstOrDefault(node => node.Links.Any(link => link.Address.Equals(address)))?.Name;
 
     // Assigns each unassigned file to the node that the function names, unless that node already has a file.
-    private void Claim(Func<RouterMachine, string?> nameOf)
+    private void AssignFilesToNodes(Func<RouterHost, string?> nameOf)
     {
-        for (var index = 0; index < _owners.Length; index++)
-            if (_owners[index] is null && nameOf(_machines[index]) is { } name && _nodes.Any(node => node.Name == name) && !_owners.Contains(name))
-                _owners[index] = name;
+        for (var index = 0; index < _nodeNameByFile.Length; index++)
+            if (_nodeNameByFile[index] is null && nameOf(_hosts[index]) is { } name && _nodes.Any(node => node.Name == name) && !_nodeNameByFile.Contains(name))
+                _nodeNameByFile[index] = name;
     }
 }

@@ -8,13 +8,13 @@ namespace Membership.Cli.Import.Routers;
 internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<string, string> Options)
 {
     /// <summary>The arguments that ucarp does not recognize or ignores.</summary>
-    public IReadOnlyList<string> Strays { get; init; } = [];
+    public IReadOnlyList<string> UnrecognizedArguments { get; init; } = [];
 
     /// <summary>The variables in the instance's settings file that the importer does not recognize.</summary>
     public IReadOnlyList<string> UnknownVariables { get; init; } = [];
 
     /// <summary>The address of each stanza in the same /etc/network/interfaces, keyed by interface name. Used to find the address that <c>ifup eth0:ucarp</c> sets.</summary>
-    public IReadOnlyDictionary<string, string> Stanzas { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> InterfaceAddresses { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Returns the value of an option, or null if it is absent or empty.</summary>
     public string? this[string option] => Options.GetValueOrDefault(option) is { Length: > 0 } value ? value : null;
@@ -24,7 +24,7 @@ internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<st
 internal static partial class UcarpFile
 {
     /// <summary>Returns whether the text looks like a ucarp command line, settings file or interfaces stanza.</summary>
-    public static bool Is(string text) => AnyUcarp().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
+    public static bool Recognizes(string text) => AnyUcarp().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
 
     /// <summary>Returns the settings of every ucarp instance defined in a file.</summary>
     public static IReadOnlyList<UcarpSettings> Read(string file, string text)
@@ -36,33 +36,33 @@ internal static partial class UcarpFile
             var (number, line) = (index + 1, lines[index].Trim());
             while (line.EndsWith('\\') && index + 1 < lines.Length)
                 line = line[..^1] + " " + lines[++index].Trim();
-            if (!line.StartsWith('#') && CommandOf(line) is { } words)
-                found.Add(Command(file, number, words));
+            if (!line.StartsWith('#') && FindUcarpArguments(line) is { } words)
+                found.Add(ParseCommandLine(file, number, words));
         }
-        return found.Count > 0 ? found : [.. Stanzas(file, lines), .. Settings(file, lines)];
+        return found.Count > 0 ? found : [.. ParseInterfaceStanzas(file, lines), .. ParseSettingsFile(file, lines)];
     }
 
     /// <summary>Parses the arguments of a ucarp command line, excluding the program name.</summary>
-    public static UcarpSettings Command(string file, int line, IReadOnlyList<string> words)
+    public static UcarpSettings ParseCommandLine(string file, int line, IReadOnlyList<string> words)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var strays = UcarpOptions.Read(words, options);
-        return new UcarpSettings(new OriginalLine(file, line, Shown(options)), options) { Strays = strays };
+        var unrecognized = UcarpOptions.Read(words, options);
+        return new UcarpSettings(new OriginalLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
     }
 
-    private static string Shown(SortedDictionary<string, string> options) =>
+    private static string FormatRedacted(SortedDictionary<string, string> options) =>
         "ucarp " + string.Join(' ', options.Where(static option => option.Key != "pass").Select(static option => !UcarpOptions.HasValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
 
     // Returns the arguments after the first word that names the ucarp program, provided that an option follows it. Otherwise returns null.
-    private static List<string>? CommandOf(string line)
+    private static List<string>? FindUcarpArguments(string line)
     {
-        var words = ShellWords(line);
+        var words = SplitShellWords(line);
         var program = words.FindIndex(static word => word == "ucarp" || word.EndsWith("/ucarp", StringComparison.Ordinal));
         return program >= 0 && program + 1 < words.Count && words[program + 1].StartsWith('-') ? words[(program + 1)..] : null;
     }
 
     /// <summary>Splits a line into words using shell quoting rules, without performing any expansion.</summary>
-    public static List<string> ShellWords(string line)
+    public static List<string> SplitShellWords(string line)
     {
         var words = new List<string>();
         var (word, quote) = (default(StringBuilder), '\0');
@@ -92,72 +92,72 @@ internal static partial class UcarpFile
     }
 
     // Parses a file of assignments such as VIP_ADDRESS="10.0.0.254". Each file defines one instance, and the file name may contain its vhid.
-    private static IEnumerable<UcarpSettings> Settings(string file, string[] lines)
+    private static IEnumerable<UcarpSettings> ParseSettingsFile(string file, string[] lines)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var number = Number().Match(Path.GetFileName(file));
+        var number = VipFileName().Match(Path.GetFileName(file));
         if (number.Success)
             options["vhid"] = number.Groups[1].Value.TrimStart('0');
-        var (first, strays, unknown) = (0, new List<string>(), new List<string>());
+        var (first, unrecognized, unknown) = (0, new List<string>(), new List<string>());
         for (var index = 0; index < lines.Length; index++)
         {
             if (Assignment().Match(lines[index]) is not { Success: true } match)
                 continue;
-            var (key, value) = (match.Groups[1].Value, ShellWords(match.Groups[2].Value).FirstOrDefault(""));
+            var (key, value) = (match.Groups[1].Value, SplitShellWords(match.Groups[2].Value).FirstOrDefault(""));
             if (key is "OPTIONS" or "UCARP_OPTS")
-                strays.AddRange(UcarpOptions.Read(ShellWords(value), options));
-            else if (UcarpOptions.ByWord(key) is { } name && value.Length > 0)
+                unrecognized.AddRange(UcarpOptions.Read(SplitShellWords(value), options));
+            else if (UcarpOptions.FindByFileKey(key) is { } name && value.Length > 0)
                 options[name] = value;
             else if (value.Length > 0)
                 unknown.Add(key);
             if (key == "VIP_ADDRESS")
                 first = index + 1;
         }
-        var origin = new OriginalLine(file, first, Shown(options));
+        var origin = new OriginalLine(file, first, FormatRedacted(options));
         if (options.ContainsKey("addr") || (number.Success && lines.Any(Assignment().IsMatch)))
-            yield return new UcarpSettings(origin, options) { Strays = strays, UnknownVariables = unknown };
+            yield return new UcarpSettings(origin, options) { UnrecognizedArguments = unrecognized, UnknownVariables = unknown };
     }
 
     // Parses options such as "ucarp-vip 10.0.0.254" in an iface stanza. A second instance has the suffix :1 on its option names.
-    private static List<UcarpSettings> Stanzas(string file, string[] lines)
+    private static List<UcarpSettings> ParseInterfaceStanzas(string file, string[] lines)
     {
-        var found = new Dictionary<string, (int Line, SortedDictionary<string, string> Options, List<string> Strays)>(StringComparer.Ordinal);
-        var stanzas = Addresses(lines);
-        var card = "";
+        var found = new Dictionary<string, (int Line, SortedDictionary<string, string> Options, List<string> UnrecognizedArguments)>(StringComparer.Ordinal);
+        var stanzas = ParseInterfaceAddresses(lines);
+        var interfaceName = "";
         for (var index = 0; index < lines.Length; index++)
         {
             var words = lines[index].Trim().Trim('\'').Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
             if (words is ["iface", var name, ..])
-                card = name;
+                interfaceName = name;
             if (words is not [var key, var value, ..] || !key.StartsWith("ucarp-", StringComparison.Ordinal))
                 continue;
             var parts = key[6..].Split(':');
-            var which = $"{card}:{(parts.Length > 1 ? parts[1] : "")}";
-            if (!found.TryGetValue(which, out var entry))
+            var instanceKey = $"{interfaceName}:{(parts.Length > 1 ? parts[1] : "")}";
+            if (!found.TryGetValue(instanceKey, out var entry))
                 // Debian's if-up.d script always passes --shutdown.
-                found[which] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = card, ["srcip"] = stanzas.GetValueOrDefault(card, "").Split('/')[0], ["shutdown"] = UcarpOptions.Flag }, []);
-            if (UcarpOptions.ByWord(parts[0]) is not { } option)
-                entry.Strays.Add(key);
+                found[instanceKey] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = interfaceName, ["srcip"] = stanzas.GetValueOrDefault(interfaceName, "").Split('/')[0], ["shutdown"] = UcarpOptions.Flag }, []);
+            if (UcarpOptions.FindByFileKey(parts[0]) is not { } option)
+                entry.UnrecognizedArguments.Add(key);
             else if (UcarpOptions.HasValue(option))
                 entry.Options[option] = value;
             else if (UcarpOptions.IsOn(value))
                 entry.Options[option] = UcarpOptions.Flag;
         }
-        return [.. found.Values.Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, Shown(entry.Options)), entry.Options) { Strays = entry.Strays, Stanzas = stanzas })];
+        return [.. found.Values.Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, FormatRedacted(entry.Options)), entry.Options) { UnrecognizedArguments = entry.UnrecognizedArguments, InterfaceAddresses = stanzas })];
     }
 
     /// <summary>Returns the address of each interface in an /etc/network/interfaces file, with its prefix length or netmask if one is specified.</summary>
-    public static IReadOnlyDictionary<string, string> Addresses(IEnumerable<string> lines)
+    public static IReadOnlyDictionary<string, string> ParseInterfaceAddresses(IEnumerable<string> lines)
     {
         var addresses = new Dictionary<string, string>(StringComparer.Ordinal);
-        var card = "";
+        var interfaceName = "";
         foreach (var words in lines.Select(static line => line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)))
             if (words is ["iface", var name, ..])
-                card = name;
-            else if (words is ["address", var own, ..] && card.Length > 0)
-                addresses.TryAdd(card, own);
-            else if (words is ["netmask", var mask, ..] && addresses.TryGetValue(card, out var known) && !known.Contains('/', StringComparison.Ordinal))
-                addresses[card] = $"{known}/{mask}";
+                interfaceName = name;
+            else if (words is ["address", var address, ..] && interfaceName.Length > 0)
+                addresses.TryAdd(interfaceName, address);
+            else if (words is ["netmask", var mask, ..] && addresses.TryGetValue(interfaceName, out var known) && !known.Contains('/', StringComparison.Ordinal))
+                addresses[interfaceName] = $"{known}/{mask}";
         return addresses;
     }
 
@@ -168,5 +168,5 @@ internal static partial class UcarpFile
     private static partial Regex Assignment();
 
     [GeneratedRegex(@"^vip-(\d+)\.conf$")]
-    private static partial Regex Number();
+    private static partial Regex VipFileName();
 }

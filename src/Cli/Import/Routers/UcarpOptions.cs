@@ -6,7 +6,7 @@ internal static class UcarpOptions
     /// <summary>The value stored for an option that takes no argument.</summary>
     public const string Flag = "yes";
 
-    private static readonly string[] Off = ["no", "off", "false", "0"];
+    private static readonly string[] FalseValues = ["no", "off", "false", "0"];
 
     /// <summary>The short letter and long name of each option, and whether it takes a value.</summary>
     private static readonly (char Letter, string Name, bool HasValue)[] All =
@@ -17,7 +17,7 @@ internal static class UcarpOptions
     ];
 
     /// <summary>Maps settings file variables, and the <c>ucarp-</c> keys of /etc/network/interfaces without that prefix, to long option names.</summary>
-    private static readonly Dictionary<string, string> Names =
+    private static readonly Dictionary<string, string> OptionsByFileKey =
         new[]
         {
             "vhid ID VID VHID vid", "interface BIND_INTERFACE INTERFACE", "srcip SOURCE_ADDRESS SRCIP", "addr VIP_ADDRESS ADDR vip", "pass PASSWORD password", "xparam xparam",
@@ -26,10 +26,10 @@ internal static class UcarpOptions
         .Select(static line => line.Split(' ')).SelectMany(static words => words.Skip(1).Select(word => (Word: word, Option: words[0]))).ToDictionary(static each => each.Word, static each => each.Option, StringComparer.Ordinal);
 
     /// <summary>Returns the long option name for a key in a settings or interfaces file, or null if the key is unknown.</summary>
-    public static string? ByWord(string word) => Names.GetValueOrDefault(word);
+    public static string? FindByFileKey(string word) => OptionsByFileKey.GetValueOrDefault(word);
 
     /// <summary>Returns whether a value in /etc/network/interfaces enables an option. Debian's script accepts any value that does not begin with no, off, false or 0.</summary>
-    public static bool IsOn(string value) => !Off.Any(off => value.StartsWith(off, StringComparison.Ordinal));
+    public static bool IsOn(string value) => !FalseValues.Any(off => value.StartsWith(off, StringComparison.Ordinal));
 
     /// <summary>Returns whether the ucarp option with this long name takes a value.</summary>
     public static bool HasValue(string option) => Array.Exists(All, each => each.Name == option && each.HasValue);
@@ -37,43 +37,43 @@ internal static class UcarpOptions
     /// <summary>Parses ucarp's arguments into <paramref name="options"/> and returns the arguments that ucarp does not recognize or ignores.</summary>
     public static IReadOnlyList<string> Read(IReadOnlyList<string> words, SortedDictionary<string, string> options)
     {
-        var strays = new List<string>();
+        var unrecognized = new List<string>();
         for (var index = 0; index < words.Count; index++)
         {
             var word = words[index];
             if (word is "&" or ";" or "&&" or "|" or "||" || word.StartsWith('>') || word.StartsWith("2>", StringComparison.Ordinal) || word.StartsWith('#'))
                 break;
-            string Next() => ++index < words.Count ? words[index] : "";
-            void Take((char Letter, string? Name, bool HasValue) option, string written, string? value)
+            string NextArgument() => ++index < words.Count ? words[index] : "";
+            void StoreOption((char Letter, string? Name, bool HasValue) option, string written, string? value)
             {
                 if (option.Name is null)
-                    strays.Add(written);
+                    unrecognized.Add(written);
                 else
-                    options[option.Name] = !option.HasValue ? Flag : value ?? Next();
+                    options[option.Name] = !option.HasValue ? Flag : value ?? NextArgument();
             }
             if (word.StartsWith("--", StringComparison.Ordinal))
             {
                 var (name, value) = word[2..].Split('=', 2) is [var left, var right] ? (left, right) : (word[2..], null);
-                Take(ByName(name), $"--{name}", value);
+                StoreOption(FindByLongName(name), $"--{name}", value);
             }
             else if (word.StartsWith('-'))
                 for (var letter = 1; letter < word.Length; letter++)
                 {
                     var option = Array.Find(All, each => each.Letter == word[letter]);
-                    Take(option, $"-{word[letter]}", letter + 1 < word.Length ? word[(letter + 1)..] : null);
+                    StoreOption(option, $"-{word[letter]}", letter + 1 < word.Length ? word[(letter + 1)..] : null);
                     if (option.HasValue)
                         break;
                 }
             else
-                strays.Add(word);
+                unrecognized.Add(word);
         }
-        return strays;
+        return unrecognized;
     }
 
     // As in getopt_long(3), an unambiguous prefix of a long option name is accepted.
-    private static (char Letter, string? Name, bool HasValue) ByName(string name)
+    private static (char Letter, string? Name, bool HasValue) FindByLongName(string name)
     {
-        var fitting = Array.FindAll(All, each => each.Name.StartsWith(name, StringComparison.Ordinal));
-        return Array.Find(fitting, each => each.Name == name) is { Name: not null } exact ? exact : fitting is [var only] ? only : default;
+        var candidates = Array.FindAll(All, each => each.Name.StartsWith(name, StringComparison.Ordinal));
+        return Array.Find(candidates, each => each.Name == name) is { Name: not null } exact ? exact : candidates is [var only] ? only : default;
     }
 }

@@ -9,16 +9,16 @@ namespace Membership.Cli.Import.Routers;
 internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin)
 {
     /// <summary>The router's virtual IPs, each with its interface.</summary>
-    public IReadOnlyList<ServiceAddress> Addresses { get; init; } = [];
+    public IReadOnlyList<ImportedVirtualIp> Addresses { get; init; } = [];
 
     /// <summary>The node's priority for this router, or null if unspecified. The node with the highest priority becomes master.</summary>
-    public int? Rank { get; init; }
+    public int? Priority { get; init; }
 
     /// <summary>The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less decisive.</summary>
-    public string? RankText { get; init; }
+    public string? PriorityText { get; init; }
 
     /// <summary>Whether the node is configured to start as master, or null if unspecified.</summary>
-    public bool? IsFirst { get; init; }
+    public bool? StartsAsMaster { get; init; }
 
     /// <summary>Whether the node takes the virtual IPs back from a node with a lower priority.</summary>
     public bool Preempts { get; init; }
@@ -27,7 +27,7 @@ internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin
     public TimeSpan PreemptDelay { get; init; }
 
     /// <summary>How long a backup node waits without advertisements before it takes over.</summary>
-    public TimeSpan Silence { get; init; }
+    public TimeSpan FailoverTimeout { get; init; }
 
     /// <summary>The node's own source address, or null if unspecified.</summary>
     public IPAddress? Source { get; init; }
@@ -42,16 +42,16 @@ internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin
     public IReadOnlyList<RouterHook> Hooks { get; init; } = [];
 
     /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
-    public string? Follows { get; init; }
+    public string? ColocatedWith { get; init; }
 }
 
 /// <summary>A virtual IP address that fails over between nodes.</summary>
 /// <param name="Text">The address, with an optional prefix length.</param>
 /// <param name="Interface">The network interface, or null to select it from the routing table.</param>
-internal sealed record ServiceAddress(string Text, string? Interface, OriginalLine Origin)
+internal sealed record ImportedVirtualIp(string Text, string? Interface, OriginalLine Origin)
 {
     /// <summary>The address without its prefix length.</summary>
-    public string Plain => Text.Split('/')[0];
+    public string WithoutPrefixLength => Text.Split('/')[0];
 }
 
 /// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
@@ -59,12 +59,12 @@ internal sealed record RouterHook(OriginalLine Origin, IReadOnlyList<string>? St
 
 /// <summary>The virtual routers defined in one node's files.</summary>
 /// <param name="File">The file name, used in messages.</param>
-internal sealed record RouterMachine(string File, IReadOnlyList<VirtualRouter> Routers)
+internal sealed record RouterHost(string File, IReadOnlyList<VirtualRouter> Routers)
 {
     /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
-    public IReadOnlyList<string> Names { get; init; } = [];
+    public IReadOnlyList<string> CandidateNames { get; init; } = [];
 
     /// <summary>Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and protocol, so must the name or an address.</summary>
-    public VirtualRouter? Same(VirtualRouter router) =>
-        Routers.FirstOrDefault(each => each.Id == router.Id && (each.Name == router.Name || each.Addresses.Any(address => router.Addresses.Any(other => other.Plain == address.Plain))));
+    public VirtualRouter? FindMatchingRouter(VirtualRouter router) =>
+        Routers.FirstOrDefault(each => each.Id == router.Id && (each.Name == router.Name || each.Addresses.Any(address => router.Addresses.Any(other => other.WithoutPrefixLength == address.WithoutPrefixLength))));
 }

@@ -21,9 +21,9 @@ internal sealed class ConsumerHost : IConsumerEffects
     private readonly TimeProvider _time;
     private readonly ConsumerTable _table;
     private readonly Dictionary<ulong, HeldResource> _held;   // used only on the ring thread
-    private readonly List<Action<RingLoop>> _told = [];       // notifications waiting to be delivered to the node
-    private readonly Dictionary<string, string> _complaints = [];   // the last logged failure per resource, so that it is not logged again every minute
-    private Task _arrival = Task.CompletedTask;
+    private readonly List<Action<RingLoop>> _pendingNotifications = [];       // notifications waiting to be delivered to the node
+    private readonly Dictionary<string, string> _lastLoggedFailures = [];   // the last logged failure per resource, so that it is not logged again every minute
+    private Task _inputAvailable = Task.CompletedTask;
 
     // The queue is unbounded but stays short: each resource has at most one pending command, and each client call waits for its previous request.
     private readonly Channel<Action<ConsumerTable, ConsumerTime>> _inbox = Channel.CreateUnbounded<Action<ConsumerTable, ConsumerTime>>(new UnboundedChannelOptions { SingleReader = true });
@@ -41,16 +41,16 @@ internal sealed class ConsumerHost : IConsumerEffects
         _file = Path.Combine(directory, ConsumerRecord.FileName);
         var earlier = ConsumerRecord.Read(_file);
         _held = earlier.ToDictionary(record => record.Hold, record => new HeldResource(self.Id, record.Name, record.Hold, true));
-        _table = new ConsumerTable(this, earlier, Now().Until);
+        _table = new ConsumerTable(this, earlier, ReadTime().LeaseExpiry);
     }
 
     /// <summary>The resources that clients are running or were asked to start. Read on the ring thread.</summary>
     public IEnumerable<HeldResource> Held => _held.Values;
 
     /// <summary>Accepts a command for a consumer resource, or returns false if the command is for the keeper. Called on the ring thread.</summary>
-    public bool Take(KeeperCommand order)
+    public bool TryHandleCommand(KeeperCommand command)
     {
-        switch (order)
+        switch (command)
         {
             case KeeperCommand.Start { Type: ResourceTypeNames.Consumer } start:
                 _held[start.Hold] = new HeldResource(_self.Id, start.Name, start.Hold, false);
@@ -65,19 +65,19 @@ internal sealed class ConsumerHost : IConsumerEffects
     public void Adopt() => _inbox.Writer.TryWrite((table, _) => table.Adopt());
 
     /// <summary>Queues an action on the table and completes when the action has run.</summary>
-    public async Task TellAsync(Action<ConsumerTable, ConsumerTime> word, CancellationToken cancellationToken)
+    public async Task InvokeAsync(Action<ConsumerTable, ConsumerTime> action, CancellationToken cancellationToken)
     {
-        var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _inbox.Writer.TryWrite((table, time) =>
         {
-            word(table, time);
-            heard.SetResult();
+            action(table, time);
+            completion.SetResult();
         });
-        await heard.Task.WaitAsync(cancellationToken);
+        await completion.Task.WaitAsync(cancellationToken);
     }
 
     /// <summary>Removes a client whose call has ended.</summary>
-    public void Leave(ConsumerProgram program) => _inbox.Writer.TryWrite((table, _) => table.Leave(program));
+    public void RemoveClient(ConsumerClient client) => _inbox.Writer.TryWrite((table, _) => table.RemoveClient(client));
 
     /// <summary>Processes queued inputs and deadlines until cancelled.</summary>
     public async Task RunAsync(RingHost host, CancellationToken cancellationToken)
@@ -87,19 +87,19 @@ internal sealed class ConsumerHost : IConsumerEffects
             while (true)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                while (_inbox.Reader.TryRead(out var input)) input(_table, Now());
-                _table.Tick(Now());
-                if (_told.Count > 0) await PassOnAsync(host, cancellationToken);
+                while (_inbox.Reader.TryRead(out var input)) input(_table, ReadTime());
+                _table.Tick(ReadTime());
+                if (_pendingNotifications.Count > 0) await NotifyNodeAsync(host, cancellationToken);
                 else await WaitAsync(cancellationToken);
             }
         }
-        catch (Exception ends) when (ends is OperationCanceledException or RingStoppedException)
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
             // The daemon is stopping.
         }
     }
 
-    string? IConsumerEffects.Remember(IReadOnlyList<ConsumerRecord> holds)
+    string? IConsumerEffects.Persist(IReadOnlyList<ConsumerRecord> holds)
     {
         try
         {
@@ -112,36 +112,36 @@ internal sealed class ConsumerHost : IConsumerEffects
         }
     }
 
-    void IConsumerEffects.Tell(KeeperEvent told)
+    void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent)
     {
-        switch (told)
+        switch (keeperEvent)
         {
             case KeeperEvent.Running running:
-                _told.Add(loop =>
+                _pendingNotifications.Add(loop =>
                 {
                     _held[running.Hold] = new HeldResource(_self.Id, running.Name, running.Hold, true);
                     loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop);
                 });
                 break;
             case KeeperEvent.Stopped stopped:
-                if (stopped.Failed) Complain(stopped);
-                _told.Add(loop =>
+                if (stopped.Failed) LogFailure(stopped);
+                _pendingNotifications.Add(loop =>
                 {
                     _held.Remove(stopped.Hold);
                     loop.Node.OnResourceEnded(loop.Now, new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop);
                 });
                 break;
-            default: throw new UnreachableException($"unexpected event from the consumer table: {told}");
+            default: throw new UnreachableException($"unexpected event from the consumer table: {keeperEvent}");
         }
     }
 
-    void IConsumerEffects.Offered(string name)
+    void IConsumerEffects.OnOffered(string name)
     {
-        _complaints.Remove(name);
-        _told.Add(loop => loop.Node.Operate(loop.Now, new Operation.Act(name, ResourceAction.Clear, _self.Id), loop));
+        _lastLoggedFailures.Remove(name);
+        _pendingNotifications.Add(loop => loop.Node.Operate(loop.Now, new Operation.Act(name, ResourceAction.Clear, _self.Id), loop));
     }
 
-    private ConsumerTime Now()
+    private ConsumerTime ReadTime()
     {
         // While no daemon is running, the keeper's lease is longer than a normal lease. A client never gets that longer time: it polls the daemon, and stops when there is none.
         var until = _lease.Read();
@@ -149,25 +149,25 @@ internal sealed class ConsumerHost : IConsumerEffects
         return new ConsumerTime(Math.Min(until, now + length), now, length);
     }
 
-    private async Task PassOnAsync(RingHost host, CancellationToken cancellationToken)
+    private async Task NotifyNodeAsync(RingHost host, CancellationToken cancellationToken)
     {
-        Action<RingLoop>[] told = [.. _told];
-        _told.Clear();
-        await host.ActAsync(loop => Array.ForEach(told, tell => tell(loop)), cancellationToken);
+        Action<RingLoop>[] notifications = [.. _pendingNotifications];
+        _pendingNotifications.Clear();
+        await host.InvokeAsync(loop => Array.ForEach(notifications, notify => notify(loop)), cancellationToken);
     }
 
     private async Task WaitAsync(CancellationToken cancellationToken)
     {
-        if (_arrival.IsCompleted) _arrival = _inbox.Reader.WaitToReadAsync(cancellationToken).AsTask();
-        var now = Now();
-        var rest = _table.NextDeadline(now) is { } due ? TimeSpan.FromMilliseconds(Math.Max((due - now.Now) / NanosecondsPerMillisecond, 0) + 1) : Timeout.InfiniteTimeSpan;
-        await _arrival.WaitAsync(rest, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_inputAvailable.IsCompleted) _inputAvailable = _inbox.Reader.WaitToReadAsync(cancellationToken).AsTask();
+        var now = ReadTime();
+        var timeout = _table.NextDeadline(now) is { } due ? TimeSpan.FromMilliseconds(Math.Max((due - now.Now) / NanosecondsPerMillisecond, 0) + 1) : Timeout.InfiniteTimeSpan;
+        await _inputAvailable.WaitAsync(timeout, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private void Complain(KeeperEvent.Stopped failed)
+    private void LogFailure(KeeperEvent.Stopped failed)
     {
-        if (_complaints.TryGetValue(failed.Name, out var last) && last == failed.Reason) return;
-        _complaints[failed.Name] = failed.Reason;
-        KeeperSessionLog.Failed(_logger, _self.Name, failed.Name, failed.Reason);
+        if (_lastLoggedFailures.TryGetValue(failed.Name, out var last) && last == failed.Reason) return;
+        _lastLoggedFailures[failed.Name] = failed.Reason;
+        KeeperSessionLog.ResourceFailed(_logger, _self.Name, failed.Name, failed.Reason);
     }
 }

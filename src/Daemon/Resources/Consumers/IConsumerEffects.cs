@@ -6,11 +6,11 @@ namespace Membership.Daemon.Resources.Consumers;
 internal interface IConsumerEffects
 {
     /// <summary>Saves the resources that clients may be running, for the next daemon run. Returns null on success, otherwise an error message.</summary>
-    string? Remember(IReadOnlyList<ConsumerRecord> holds);
+    string? Persist(IReadOnlyList<ConsumerRecord> holds);
 
     /// <summary>Reports the result of a command to the node, with the same events that a keeper uses.</summary>
-    void Tell(KeeperEvent told);
+    void NotifyNode(KeeperEvent keeperEvent);
 
     /// <summary>Reports that a client has offered to serve a resource, which makes the resource's earlier failures on this node obsolete.</summary>
-    void Offered(string name);
+    void OnOffered(string name);
 }

@@ -20,7 +20,7 @@ internal static class HeuristicsRunner
         var outcomes = await Task.WhenAll(options.Commands.Select(command => RunAsync(command, options.Timeout, time, cancellationToken)));
         for (var i = 0; i < outcomes.Length; i++)
         {
-            if (outcomes[i] is { } outcome) return (Printable.Text(string.Join(' ', options.Commands[i]), 200), outcome);
+            if (outcomes[i] is { } outcome) return (Printable.Escape(string.Join(' ', options.Commands[i]), 200), outcome);
         }
 
         return null;
@@ -33,25 +33,25 @@ internal static class HeuristicsRunner
         start.Environment.Clear();
         start.Environment["PATH"] = SearchPath;
         start.Environment["LC_ALL"] = "C";
-        using var late = new CancellationTokenSource(timeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
-        Process? begun;
+        using var timeoutSource = new CancellationTokenSource(timeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
+        Process? started;
         try
         {
-            begun = await BackgroundStart.RunAsync(start, static process => process.Start(), limit.Token);
+            started = await BackgroundProcessStarter.RunAsync(start, static process => process.Start(), limit.Token);
         }
-        catch (Win32Exception missing)
+        catch (Win32Exception startFailure)
         {
-            return $"cannot be started: {missing.Message}";
+            return $"cannot be started: {startFailure.Message}";
         }
 
-        if (begun is not { } process)
+        if (started is not { } process)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return $"did not start within {Units.Text(timeout)}: the disk that holds it is not responding";
+            return $"did not start within {Units.Format(timeout)}: the disk that holds it is not responding";
         }
 
-        using var ended = process;
+        using var disposeProcess = process;
         process.StandardInput.Close();
         try
         {
@@ -61,9 +61,9 @@ internal static class HeuristicsRunner
         }
         catch (OperationCanceledException)
         {
-            BackgroundStart.Kill(process);
+            BackgroundProcessStarter.Kill(process);
             cancellationToken.ThrowIfCancellationRequested();
-            return $"timed out after {Units.Text(timeout)} and was killed";
+            return $"timed out after {Units.Format(timeout)} and was killed";
         }
     }
 

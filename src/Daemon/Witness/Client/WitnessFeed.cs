@@ -7,25 +7,25 @@ namespace Membership.Daemon.Witness.Client;
 /// <param name="View">The current regular view.</param>
 /// <param name="WasQuorate">True if this node was quorate when the view was installed.</param>
 /// <param name="Quorum">The latest quorum state; null before the first.</param>
-internal sealed record Observation(View View, bool WasQuorate, QuorumState? Quorum)
+internal sealed record ViewObservation(View View, bool WasQuorate, QuorumState? Quorum)
 {
     /// <summary>The highest era of the replicated tables; 0 if they are not in use.</summary>
     public ulong Era { get; init; }
 
     /// <summary>The highest voting configuration number that this node has persisted, committed or pending.</summary>
-    public ulong Terms { get; init; }
+    public ulong VotingNumber { get; init; }
 }
 
 /// <summary>Holds the latest view and quorum state for the witness client. Written on the ring thread, which it never blocks.</summary>
 internal sealed class WitnessFeed
 {
     private QuorumState? _quorum;
-    private Observation? _latest;
+    private ViewObservation? _latest;
     private ulong _era;
-    private ulong _terms;
+    private ulong _votingNumber;
 
     /// <summary>The latest observation; null before the first regular view.</summary>
-    public Observation? Latest => Volatile.Read(ref _latest);
+    public ViewObservation? Latest => Volatile.Read(ref _latest);
 
     /// <summary>Called on the ring thread for each new view and each higher configuration number. Must not throw or block.</summary>
     public Action? Changed { get; set; }
@@ -34,12 +34,12 @@ internal sealed class WitnessFeed
     public void InstallView(View view)
     {
         if (view.Transitional) return;
-        Volatile.Write(ref _latest, new Observation(view, _quorum?.IsQuorate ?? false, _quorum) { Era = _era, Terms = _terms });
+        Volatile.Write(ref _latest, new ViewObservation(view, _quorum?.IsQuorate ?? false, _quorum) { Era = _era, VotingNumber = _votingNumber });
         Changed?.Invoke();
     }
 
     /// <summary>Records that a replicated table has started an era, and keeps the highest. Called on the ring thread.</summary>
-    public void EraBegan(ulong era)
+    public void OnEraStarted(ulong era)
     {
         if (era <= _era) return;
         _era = era;
@@ -49,11 +49,11 @@ internal sealed class WitnessFeed
     /// <summary>Records that a quorum record has been persisted. Called on the ring thread, or before that thread starts.</summary>
     public void QuorumPersisted(QuorumRecord record)
     {
-        var terms = record.Pending.Aggregate(record.Terms.Counter, (newest, pending) => Math.Max(newest, pending.Counter));
-        if (terms <= _terms) return;
-        _terms = terms;
+        var votingNumber = record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number));
+        if (votingNumber <= _votingNumber) return;
+        _votingNumber = votingNumber;
         if (_latest is not { } latest) return;
-        Volatile.Write(ref _latest, latest with { Terms = terms });
+        Volatile.Write(ref _latest, latest with { VotingNumber = votingNumber });
         Changed?.Invoke(); // a configuration change may be waiting for the witness
     }
 

@@ -8,38 +8,38 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Witness.Client;
 
 /// <summary>Runs a client for the witness in the active configuration. Starts the client when a witness is added, and stops it when the witness is removed or its address changes.</summary>
-internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, WitnessFeed feed, RingHost ring, ILogger logger) : IAbility
+internal sealed class WitnessFollower(NodeConfiguration self, IncarnationId incarnation, WitnessFeed feed, RingHost ring, ILogger logger) : IDaemonModule
 {
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }); // signals are coalesced; the reader takes the latest settings
 
-    private Wanted? _wanted;
+    private DesiredWitness? _desired;
     private WitnessClient? _client;
 
     /// <summary>Applies a new active configuration. Callable from any thread.</summary>
     public void Follow(ClusterConfiguration configuration)
     {
-        Volatile.Write(ref _wanted, new Wanted(WitnessSetup.SettingsOf(configuration, self, boot), configuration.Quorum.Witness is { HasClient: true }));
+        Volatile.Write(ref _desired, new DesiredWitness(WitnessSetup.SettingsOf(configuration, self, incarnation), configuration.Quorum.Witness is { HasClientCertificate: true }));
         _changes.Writer.TryWrite(true);
     }
 
     /// <summary>Returns the witness's status as this node sees it, or null if no witness is configured. Callable from any thread.</summary>
-    public WitnessState? State()
+    public WitnessState? GetState()
     {
-        if (Volatile.Read(ref _wanted) is not { Settings.Witness: { } witness } wanted) return null;
-        if (wanted.HasCertificates && Volatile.Read(ref _client) is { } client) return client.State();
+        if (Volatile.Read(ref _desired) is not { Settings.Witness: { } witness } desired) return null;
+        if (desired.HasCertificates && Volatile.Read(ref _client) is { } client) return client.GetState();
         return new WitnessState
         {
             Address = witness.Address,
-            Algorithm = WitnessCodec.Word(witness.Algorithm),
+            Algorithm = WitnessCodec.FormatAlgorithm(witness.Algorithm),
             Votes = witness.Votes,
-            Reason = wanted.HasCertificates
+            Reason = desired.HasCertificates
                 ? "no session yet"
                 : "the configuration file of this node has no witness certificates, so this node does not connect; set ca_file, certificate_file and key_file under quorum.witness",
         };
     }
 
-    IEnumerable<Task> IAbility.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
+    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
     /// <summary>Runs witness clients until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -48,7 +48,7 @@ internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, Witne
         {
             while (true)
             {
-                if (Volatile.Read(ref _wanted) is not { HasCertificates: true, Settings: { } settings }) await _changes.Reader.ReadAsync(cancellationToken);
+                if (Volatile.Read(ref _desired) is not { HasCertificates: true, Settings: { } settings }) await _changes.Reader.ReadAsync(cancellationToken);
                 else if (!await RunAsync(settings, cancellationToken)) return;
             }
         }
@@ -61,19 +61,19 @@ internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, Witne
     /// <summary>Runs one client for as long as its witness is the configured one. Returns false if the client stopped by itself or was cancelled.</summary>
     private async Task<bool> RunAsync(WitnessSettings settings, CancellationToken cancellationToken)
     {
-        using var moves = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stopClient = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var client = new WitnessClient(settings, self, feed, ring, logger);
         Volatile.Write(ref _client, client);
-        var running = client.RunAsync(moves.Token);
-        while (await IsChangedAsync(running, moves.Token))
+        var running = client.RunAsync(stopClient.Token);
+        while (await WaitForChangeAsync(running, stopClient.Token))
         {
-            if (Volatile.Read(ref _wanted) is { HasCertificates: true, Settings: { } next } && next.Witness.Address == settings.Witness.Address)
+            if (Volatile.Read(ref _desired) is { HasCertificates: true, Settings: { } next } && next.Witness.Address == settings.Witness.Address)
             {
-                client.Change(next);
+                client.UpdateSettings(next);
                 continue;
             }
 
-            await moves.CancelAsync();
+            await stopClient.CancelAsync();
             await running;
             Volatile.Write(ref _client, null);
             return !cancellationToken.IsCancellationRequested;
@@ -83,12 +83,12 @@ internal sealed class WitnessFollower(NodeConfiguration self, BootId boot, Witne
         return false;
     }
 
-    private async Task<bool> IsChangedAsync(Task running, CancellationToken cancellationToken)
+    private async Task<bool> WaitForChangeAsync(Task running, CancellationToken cancellationToken)
     {
         var change = _changes.Reader.WaitToReadAsync(cancellationToken).AsTask();
         await Task.WhenAny(running, change);
         return !running.IsCompleted && !cancellationToken.IsCancellationRequested && _changes.Reader.TryRead(out _);
     }
 
-    private sealed record Wanted(WitnessSettings? Settings, bool HasCertificates);
+    private sealed record DesiredWitness(WitnessSettings? Settings, bool HasCertificates);
 }

@@ -2,7 +2,7 @@ using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Totem;
 using Membership.V1;
-using WitnessAnswer = Membership.Quorum.WitnessAnswer;
+using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Daemon.Witness.Client;
 
@@ -19,10 +19,10 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _sent = [];
     private SessionHello _hello = hello;
     private IReadOnlyDictionary<ushort, ulong> _configuredVotes = configuredVotes;
-    private Observation? _observation;
+    private ViewObservation? _observation;
     private Instant _lastReport;
-    private Instant _lastHeard;
-    private Instant _until;
+    private Instant _lastResponseAt;
+    private Instant _expiresAt;
     private HeuristicsResult _heuristics = HeuristicsResult.None;
     private bool _isReportDue;
     private bool _hasSession;
@@ -32,13 +32,13 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
 
     /// <summary>The grant or refusal for the current ring, to be passed to quorum. Null if there is none or the lease has expired.</summary>
-    public WitnessAnswer? Belief { get; private set; }
+    public WitnessAnswer? CurrentResponse { get; private set; }
 
-    /// <summary>The time at which a grant in <see cref="Belief"/> expires unless it is renewed.</summary>
-    public Instant Until => _until;
+    /// <summary>The time at which a grant in <see cref="CurrentResponse"/> expires unless it is renewed.</summary>
+    public Instant ExpiresAt => _expiresAt;
 
     /// <summary>True if the witness runs an older version, which does not report whether a partition without this node has had its votes.</summary>
-    public bool IsOlder { get; private set; }
+    public bool IsWitnessOutdated { get; private set; }
 
     /// <summary>True if the witness has responded in the current session.</summary>
     public bool IsConnected { get; private set; }
@@ -47,26 +47,26 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     public ulong Epoch { get; private set; }
 
     /// <summary>The highest voting configuration number that the witness has reported as persisted in this session; 0 if none.</summary>
-    public ulong Terms { get; private set; }
+    public ulong VotingNumber { get; private set; }
 
     /// <summary>The explanation in the witness's latest response.</summary>
     public string Reason { get; private set; } = "";
 
     /// <summary>Returns the remaining lease time; zero without a grant.</summary>
-    public TimeSpan Rest(Instant now) => Belief is { IsGranted: true } && _until > now ? _until - now : TimeSpan.Zero;
+    public TimeSpan Remaining(Instant now) => CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
 
     /// <summary>Returns true if the witness has not responded for a full lease in this session, so the client should reconnect.</summary>
-    public bool IsSilent(Instant now) => _hasSession && now - _lastHeard >= _hello.Lease;
+    public bool IsSilent(Instant now) => _hasSession && now - _lastResponseAt >= _hello.Lease;
 
     /// <summary>Starts a session. The first report is due immediately.</summary>
-    public void Begin(Instant now)
+    public void BeginSession(Instant now)
     {
         _sent.Clear();
-        (_number, _lastHeard, _hasSession, _isReportDue, IsConnected, Terms) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
+        (_number, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingNumber) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
     }
 
     /// <summary>Ends the session. A current grant stays valid until its lease expires.</summary>
-    public void End()
+    public void EndSession()
     {
         _hasSession = false;
         IsConnected = false;
@@ -74,20 +74,20 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     }
 
     /// <summary>Ends the session and uses new settings for the next one. A current grant stays valid until its lease expires.</summary>
-    public void Change(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
+    public void UpdateSettings(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
     {
-        End();
+        EndSession();
         (_hello, _configuredVotes) = (hello, configuredVotes);
     }
 
     /// <summary>Records the current view and quorum state. Returns true if the view is new.</summary>
-    public bool Observe(Observation observation)
+    public bool Observe(ViewObservation observation)
     {
         var isNew = observation.View.Id.Ring != Ring;
-        if (observation.Terms > (_observation?.Terms ?? 0)) _isReportDue = true;
+        if (observation.VotingNumber > (_observation?.VotingNumber ?? 0)) _isReportDue = true;
         _observation = observation;
         if (!isNew) return false;
-        Belief = null; // a response is valid for one ring only
+        CurrentResponse = null; // a response is valid for one ring only
         _isReportDue = true;
         return true;
     }
@@ -103,7 +103,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     /// <summary>Returns the report that is due, or null. The caller must send it immediately, because the lease counts from <paramref name="now"/>.</summary>
     public WitnessReport? NextReport(Instant now)
     {
-        if (!_hasSession || _observation is not { } seen) return null;
+        if (!_hasSession || _observation is not { } observed) return null;
         if (!_isReportDue && now - _lastReport < _hello.Lease / 3) return null;
         (_isReportDue, _lastReport) = (false, now);
         _sent[++_number] = (now, Ring);
@@ -111,66 +111,66 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         var report = new WitnessReport
         {
             Number = _number,
-            Ring = WitnessCodec.Ring(Ring),
-            TotalVotes = Total(seen),
-            WasQuorate = seen.WasQuorate,
-            PrimaryEpoch = seen.Quorum?.Epoch ?? 0,
+            Ring = WitnessCodec.ConvertRing(Ring),
+            TotalVotes = TotalVotes(observed),
+            WasQuorate = observed.WasQuorate,
+            PrimaryEpoch = observed.Quorum?.Epoch ?? 0,
             Heuristics = (Heuristics)_heuristics,
             GrantEpoch = Epoch,
-            Era = seen.Era,
-            Terms = seen.Terms,
+            Era = observed.Era,
+            Terms = observed.VotingNumber,
         };
-        report.Members.AddRange(seen.View.Members.Select(member => new V1.WitnessMember { Node = member.Node.Value, Boot = member.Boot, Votes = VotesOf(seen, member.Node) }));
+        report.Members.AddRange(observed.View.Members.Select(member => new V1.WitnessMember { Node = member.Node.Value, Boot = member.Incarnation, Votes = VotesOf(observed, member.Node) }));
         return report;
     }
 
     /// <summary>Handles a response from the witness. Returns null, or a protocol violation that ends the session.</summary>
-    public string? OnAnswer(Instant now, V1.WitnessAnswer answer)
+    public string? OnResponse(Instant now, V1.WitnessAnswer response)
     {
-        if (!_sent.TryGetValue(answer.Number, out var report) || WitnessCodec.Ring(answer.Ring) != report.Ring) return $"response to report {answer.Number}, which was never sent";
-        if (answer.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)answer.Verdict}";
-        foreach (var older in _sent.Keys.TakeWhile(number => number < answer.Number).ToArray()) _sent.Remove(older); // keep this report, because the witness may respond to it again
+        if (!_sent.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring) return $"response to report {response.Number}, which was never sent";
+        if (response.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)response.Verdict}";
+        foreach (var older in _sent.Keys.TakeWhile(number => number < response.Number).ToArray()) _sent.Remove(older); // keep this report, because the witness may respond to it again
         IsConnected = true;
-        _lastHeard = now;
-        Terms = Math.Max(Terms, answer.Terms);
-        IsOlder = !answer.Remembers;
+        _lastResponseAt = now;
+        VotingNumber = Math.Max(VotingNumber, response.Terms);
+        IsWitnessOutdated = !response.Remembers;
         if (report.Ring != Ring) return null; // the view has changed since the report
-        Reason = Text.Printable.Text(answer.Reason, 300);
-        if (answer.Verdict is WitnessVerdict.Wait) return null;
-        if (answer.Epoch > Epoch) Epoch = answer.Epoch;
-        var isGranted = answer.Verdict is WitnessVerdict.Granted;
-        var until = report.At + TimeSpan.FromMilliseconds(Math.Min(answer.LeaseMs, BelievedMax(answer).TotalMilliseconds));
+        Reason = Text.Printable.Escape(response.Reason, 300);
+        if (response.Verdict is WitnessVerdict.Wait) return null;
+        if (response.Epoch > Epoch) Epoch = response.Epoch;
+        var isGranted = response.Verdict is WitnessVerdict.Granted;
+        var until = report.At + TimeSpan.FromMilliseconds(Math.Min(response.LeaseMs, SafeLeaseDuration(response).TotalMilliseconds));
         if (isGranted && until <= now) return null; // the grant expired before it arrived
-        _until = isGranted ? until : now;
-        Belief = new WitnessAnswer(Ring, isGranted, answer.Epoch, Reason) { Era = isGranted ? answer.Era : 0, Elsewhere = isGranted && answer.HasElsewhere ? answer.Elsewhere : null };
+        _expiresAt = isGranted ? until : now;
+        CurrentResponse = new WitnessAnswer(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantElsewhere = isGranted && response.HasElsewhere ? response.Elsewhere : null };
         return null;
     }
 
     /// <summary>Drops a grant whose lease has expired by <paramref name="now"/>. Returns true if it dropped one.</summary>
     public bool Expire(Instant now)
     {
-        if (Belief is not { IsGranted: true } || now < _until) return false;
-        Belief = null;
+        if (CurrentResponse is not { IsGranted: true } || now < _expiresAt) return false;
+        CurrentResponse = null;
         return true;
     }
 
     /// <summary>Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.</summary>
-    private TimeSpan BelievedMax(V1.WitnessAnswer answer)
+    private TimeSpan SafeLeaseDuration(V1.WitnessAnswer response)
     {
-        var hold = answer.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)answer.HoldMs) : (_hello.Lease * OldHoldFactor) + _hello.Settle;
-        var safe = ClockMargin.Within(hold) - _hello.Settle;
+        var hold = response.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)response.HoldMs) : (_hello.Lease * OldHoldFactor) + _hello.Settle;
+        var safe = ClockDrift.RemoveMargin(hold) - _hello.Settle;
         return safe < _hello.Lease ? safe : _hello.Lease;
     }
 
-    private ulong Total(Observation seen)
+    private ulong TotalVotes(ViewObservation observed)
     {
-        if (seen.Quorum is not { Members.Count: > 0 } quorum) return _configuredVotes.Values.Aggregate(0UL, (sum, votes) => sum + votes);
+        if (observed.Quorum is not { Members.Count: > 0 } quorum) return _configuredVotes.Values.Aggregate(0UL, (sum, votes) => sum + votes);
         return quorum.Members.Aggregate(0UL, (sum, member) => sum + member.Votes);
     }
 
-    private ulong VotesOf(Observation seen, NodeId node)
+    private ulong VotesOf(ViewObservation observed, NodeId node)
     {
-        if (seen.Quorum is not { Members.Count: > 0 } quorum) return _configuredVotes.GetValueOrDefault(node.Value);
+        if (observed.Quorum is not { Members.Count: > 0 } quorum) return _configuredVotes.GetValueOrDefault(node.Value);
         return quorum.Members.FirstOrDefault(member => member.Node == node).Votes;
     }
 }

@@ -26,8 +26,8 @@ internal static class WitnessSetup
         if (configuration.Quorum.Witness is not { } witness) return;
         try
         {
-            if (NodeCertificate.WhyNot(TlsIdentity.Load(witness.Tls).Certificate, configuration.Cluster, self.Name) is { } wrong)
-                throw new StartException(ExitCode.Configuration, $"{witness.Tls.Certificate}: {wrong}");
+            if (NodeCertificate.Validate(TlsIdentity.Load(witness.Tls).Certificate, configuration.Cluster, self.Name) is { } error)
+                throw new StartException(ExitCode.Configuration, $"{witness.Tls.Certificate}: {error}");
         }
         catch (TlsFileException unusable)
         {
@@ -36,35 +36,35 @@ internal static class WitnessSetup
     }
 
     /// <summary>Creates the component that runs the witness client, starting with the given configuration.</summary>
-    public static WitnessFollower Create(ClusterConfiguration configuration, NodeConfiguration self, BootId boot, WitnessFeed feed, RingHost host, ILogger logger)
+    public static WitnessFollower Create(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation, WitnessFeed feed, RingHost host, ILogger logger)
     {
-        var follower = new WitnessFollower(self, boot, feed, host, logger);
+        var follower = new WitnessFollower(self, incarnation, feed, host, logger);
         follower.Follow(configuration);
         return follower;
     }
 
     /// <summary>Returns the witness settings of a configuration, or null if it has no witness.</summary>
-    public static WitnessSettings? SettingsOf(ClusterConfiguration configuration, NodeConfiguration self, BootId boot) => configuration.Quorum.Witness is { } witness
-        ? new WitnessSettings(configuration.Cluster, witness, HelloOf(configuration, witness, self, boot), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
+    public static WitnessSettings? SettingsOf(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) => configuration.Quorum.Witness is { } witness
+        ? new WitnessSettings(configuration.Cluster, witness, CreateHello(configuration, witness, self, incarnation), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
         : null;
 
     /// <summary>Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling time plus the drift margin. The result is clamped to the protocol's limits.</summary>
     public static TimeSpan LeaseOf(TimeSpan timeout, TimeSpan settle)
     {
-        var least = ClockMargin.Outlast(settle) * 2;
-        var lease = timeout > least ? timeout : least;
+        var minimum = ClockDrift.AddMargin(settle) * 2;
+        var lease = timeout > minimum ? timeout : minimum;
         if (lease < WitnessCodec.LeaseMin) return WitnessCodec.LeaseMin;
         return lease > WitnessCodec.LeaseMax ? WitnessCodec.LeaseMax : lease;
     }
 
-    private static SessionHello HelloOf(ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, BootId boot)
+    private static SessionHello CreateHello(ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
     {
         var settle = configuration.Timing.DetectionWorstCase;
         var tie = witness.TieBreaker is TieBreakerKind.None ? WitnessTieBreaker.Lowest : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
-        return new SessionHello(self.Id, boot.Short, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm, witness.Votes, tie, LeaseOf(witness.Timeout, settle), settle)
+        return new SessionHello(self.Id, incarnation.Short, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm, witness.Votes, tie, LeaseOf(witness.Timeout, settle), settle)
         {
             LinkDown = configuration.Timing.LinkDown,
-            SaysTerms = true,
+            ReportsVotingNumber = true,
         };
     }
 }

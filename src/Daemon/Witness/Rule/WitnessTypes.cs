@@ -30,15 +30,15 @@ internal sealed record WitnessTieBreaker(TieBreakerKind Kind, IReadOnlyList<Node
 }
 
 /// <summary>A member of a view, with its votes.</summary>
-internal readonly record struct WeightedMember(NodeId Node, ulong Boot, ulong Votes)
+internal readonly record struct WeightedMember(NodeId Node, ulong Incarnation, ulong Votes)
 {
     /// <summary>The node id and its incarnation. A restarted node counts as a different member.</summary>
-    public ViewMember Identity => new(Node, Boot);
+    public ViewMember Identity => new(Node, Incarnation);
 }
 
 /// <summary>The latest report of a node that has a session with the witness.</summary>
 /// <param name="Node">The reporting node.</param>
-/// <param name="Boot">The incarnation of its daemon.</param>
+/// <param name="Incarnation">The incarnation of its daemon.</param>
 /// <param name="Ring">The ring of its regular view.</param>
 /// <param name="Members">The members of that view, in ascending order.</param>
 /// <param name="TotalVotes">The sum of the votes of all configured nodes.</param>
@@ -48,7 +48,7 @@ internal readonly record struct WeightedMember(NodeId Node, ulong Boot, ulong Vo
 /// <param name="Since">The time at which this node first reported this ring.</param>
 internal sealed record NodeReport(
     NodeId Node,
-    ulong Boot,
+    ulong Incarnation,
     RingId Ring,
     IReadOnlyList<WeightedMember> Members,
     ulong TotalVotes,
@@ -61,7 +61,7 @@ internal sealed record NodeReport(
     public ulong Era { get; init; }
 
     /// <summary>The highest voting configuration number that the node has persisted. 0 if nothing has ever been changed, or if the daemon is too old to report it.</summary>
-    public ulong Terms { get; init; }
+    public ulong VotingNumber { get; init; }
 }
 
 /// <summary>The witness's latest grant of its votes to a ring.</summary>
@@ -76,10 +76,10 @@ internal sealed record Grant(RingId Ring, IReadOnlyList<ViewMember> Members, ulo
 /// <param name="Ring">The ring that the grant is for.</param>
 /// <param name="Members">The ring's members; empty if they are unknown.</param>
 /// <param name="Until">The time after which no member of the ring relies on the grant.</param>
-internal sealed record OutstandingAnswer(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until);
+internal sealed record OutstandingGrant(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until);
 
 /// <summary>The complete input of a witness decision.</summary>
-internal sealed record WitnessPicture
+internal sealed record WitnessSnapshot
 {
     /// <summary>The algorithm that chooses among the partitions.</summary>
     public required WitnessAlgorithm Algorithm { get; init; }
@@ -91,7 +91,7 @@ internal sealed record WitnessPicture
     public required TimeSpan Settle { get; init; }
 
     /// <summary>How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host that lost power neither reports nor closes its connection.</summary>
-    public required TimeSpan Patience { get; init; }
+    public required TimeSpan ReportTimeout { get; init; }
 
     /// <summary>The latest report of each node that has a session and has reported, in ascending node order.</summary>
     public required IReadOnlyList<NodeReport> Reports { get; init; }
@@ -100,16 +100,16 @@ internal sealed record WitnessPicture
     public Grant? Holder { get; init; }
 
     /// <summary>The grants that nodes may still rely on.</summary>
-    public IReadOnlyList<OutstandingAnswer> Outstanding { get; init; } = [];
+    public IReadOnlyList<OutstandingGrant> Outstanding { get; init; } = [];
 
     /// <summary>The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the configuration has never changed.</summary>
-    public IReadOnlySet<RingId>? Knowing { get; init; }
+    public IReadOnlySet<RingId>? UpToDateRings { get; init; }
 }
 
 /// <summary>The result of <see cref="WitnessRule"/>: which ring gets the votes.</summary>
 /// <param name="Ring">The ring that is granted the votes now; null if none is.</param>
-/// <param name="Waits">The ring that would get the votes but must wait until <paramref name="Recheck"/>. Its members keep any current grant until then.</param>
-/// <param name="WaitsAll">True if reports are still missing, so no ring is refused yet.</param>
-/// <param name="Recheck">The time at which the decision may change without new input.</param>
-/// <param name="Why">A sentence that explains the decision.</param>
-internal sealed record WitnessDecision(RingId? Ring, RingId? Waits, bool WaitsAll, Instant Recheck, string Why);
+/// <param name="WaitingRing">The ring that would get the votes but must wait until <paramref name="RecheckAt"/>. Its members keep any current grant until then.</param>
+/// <param name="IsAwaitingReports">True if reports are still missing, so no ring is refused yet.</param>
+/// <param name="RecheckAt">The time at which the decision may change without new input.</param>
+/// <param name="Reason">A sentence that explains the decision.</param>
+internal sealed record WitnessDecision(RingId? Ring, RingId? WaitingRing, bool IsAwaitingReports, Instant RecheckAt, string Reason);

@@ -10,31 +10,31 @@ internal sealed class RefusalLog(ILogger logger)
     public const int LinesPerSecondMax = 10;
 
     /// <summary>The maximum length of a logged reason, which can contain certificate names chosen by the peer.</summary>
-    private const int WhyCharactersMax = 400;
+    private const int ReasonCharactersMax = 400;
 
     private readonly Lock _gate = new();
-    private long _second = Stopwatch.GetTimestamp();
+    private long _windowStart = Stopwatch.GetTimestamp();
     private int _written;
-    private long _lost;
+    private long _suppressed;
 
     /// <summary>Logs that a peer was rejected, unless the rate limit has been reached.</summary>
-    public void Add(string remote, string why)
+    public void Add(string remote, string reason)
     {
-        long lost;
+        long suppressed;
         lock (_gate)
         {
-            if (Stopwatch.GetElapsedTime(_second) >= TimeSpan.FromSeconds(1)) (_second, _written) = (Stopwatch.GetTimestamp(), 0);
+            if (Stopwatch.GetElapsedTime(_windowStart) >= TimeSpan.FromSeconds(1)) (_windowStart, _written) = (Stopwatch.GetTimestamp(), 0);
             if (_written >= LinesPerSecondMax)
             {
-                _lost++;
+                _suppressed++;
                 return;
             }
 
             _written++;
-            (lost, _lost) = (_lost, 0);
+            (suppressed, _suppressed) = (_suppressed, 0);
         }
 
-        if (lost > 0) WitnessLog.LeftOut(logger, lost, LinesPerSecondMax);
-        WitnessLog.Refused(logger, Printable.Text(remote), Printable.Text(why, WhyCharactersMax));
+        if (suppressed > 0) WitnessLog.RejectionsSuppressed(logger, suppressed, LinesPerSecondMax);
+        WitnessLog.Refused(logger, Printable.Escape(remote), Printable.Escape(reason, ReasonCharactersMax));
     }
 }

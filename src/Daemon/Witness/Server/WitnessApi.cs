@@ -10,7 +10,7 @@ namespace Membership.Daemon.Witness.Server;
 internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, RefusalLog refusals) : WitnessService.WitnessServiceBase
 {
     /// <summary>The time within which a client must send its hello before it is disconnected.</summary>
-    public static readonly TimeSpan HelloMax = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The maximum number of messages per second in one session; exceeding it ends the session. A node needs only a few.</summary>
     public const int MessagesPerSecondMax = 50;
@@ -20,7 +20,7 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         var hello = await ReadHelloAsync(requests, context);
         var session = Admit(hello, context);
         if (await loop.ConnectAsync(session, context.CancellationToken) is { } refusal)
-            throw Refuse(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", $"node {session.NodeName} of cluster {session.Cluster} was rejected: {refusal}");
+            throw Reject(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", $"node {session.NodeName} of cluster {session.Cluster} was rejected: {refusal}");
         try
         {
             using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
@@ -40,33 +40,33 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
     private static async Task<WitnessHello> ReadHelloAsync(IAsyncStreamReader<WitnessRequest> requests, ServerCallContext context)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        limit.CancelAfter(HelloMax);
+        limit.CancelAfter(HelloTimeout);
         try
         {
             if (await requests.MoveNext(limit.Token) && requests.Current.Hello is { } hello) return hello;
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            throw RichError.Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello message was received within {HelloMax.TotalSeconds} s").ToException();
+            throw RichError.Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello message was received within {HelloTimeout.TotalSeconds} s").ToException();
         }
 
         throw RichError.Of(StatusCode.InvalidArgument, "WITNESS_NO_HELLO", "the first message of a session must be a hello").ToException();
     }
 
-    private WitnessSession Admit(WitnessHello said, ServerCallContext context)
+    private WitnessSession Admit(WitnessHello message, ServerCallContext context)
     {
         if (context.GetClientCertificate() is not { } certificate)
-            throw Refuse(context, StatusCode.Unauthenticated, "WITNESS_NO_CERTIFICATE", "the witness requires a client certificate");
-        if (WitnessCodec.Read(said, out var why) is not { } hello)
-            throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_HELLO", $"invalid hello message: {why}");
-        if (NodeCertificate.WhyNot(certificate, said.Cluster, said.NodeName) is { } stranger)
-            throw Refuse(context, StatusCode.PermissionDenied, "WITNESS_WRONG_CERTIFICATE", stranger);
-        if (configuration.WhyNot(said.Cluster, hello.Algorithm) is { } unserved)
-            throw Refuse(context, StatusCode.PermissionDenied, "WITNESS_NOT_SERVED", unserved);
-        return new WitnessSession(loop.NextSession(), said.Cluster, said.NodeName, hello);
+            throw Reject(context, StatusCode.Unauthenticated, "WITNESS_NO_CERTIFICATE", "the witness requires a client certificate");
+        if (WitnessCodec.FromProto(message, out var error) is not { } hello)
+            throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_HELLO", $"invalid hello message: {error}");
+        if (NodeCertificate.Validate(certificate, message.Cluster, message.NodeName) is { } certificateError)
+            throw Reject(context, StatusCode.PermissionDenied, "WITNESS_WRONG_CERTIFICATE", certificateError);
+        if (configuration.CheckServed(message.Cluster, hello.Algorithm) is { } notServedError)
+            throw Reject(context, StatusCode.PermissionDenied, "WITNESS_NOT_SERVED", notServedError);
+        return new WitnessSession(loop.NextSessionId(), message.Cluster, message.NodeName, hello);
     }
 
-    private RpcException Refuse(ServerCallContext context, StatusCode code, string reason, string message)
+    private RpcException Reject(ServerCallContext context, StatusCode code, string reason, string message)
     {
         refusals.Add(context.Peer, message);
         return RichError.Of(code, reason, message).ToException();
@@ -81,7 +81,7 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
             {
                 if (Stopwatch.GetElapsedTime(second) >= TimeSpan.FromSeconds(1)) (second, count) = (Stopwatch.GetTimestamp(), 0);
                 if (++count > MessagesPerSecondMax)
-                    throw Refuse(context, StatusCode.ResourceExhausted, "WITNESS_TOO_MANY_MESSAGES", $"node {session.NodeName} sent more than {MessagesPerSecondMax} messages in one second");
+                    throw Reject(context, StatusCode.ResourceExhausted, "WITNESS_TOO_MANY_MESSAGES", $"node {session.NodeName} sent more than {MessagesPerSecondMax} messages in one second");
                 await HandleAsync(session, requests.Current, context, cancellationToken);
             }
         }
@@ -96,15 +96,15 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         switch (request.KindCase)
         {
             case WitnessRequest.KindOneofCase.Report:
-                if (WitnessCodec.Read(request.Report, session.Hello, out var why) is not { } report)
-                    throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT", $"invalid report from node {session.NodeName}: {Printable.Text(why, 200)}");
+                if (WitnessCodec.FromProto(request.Report, session.Hello, out var error) is not { } report)
+                    throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT", $"invalid report from node {session.NodeName}: {Printable.Escape(error, 200)}");
                 await loop.ReportAsync(session, request.Report.Number, report, request.Report.GrantEpoch, cancellationToken);
                 break;
             case WitnessRequest.KindOneofCase.Release:
                 await loop.ReleaseAsync(session, cancellationToken);
                 break;
             default:
-                throw Refuse(context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST", $"node {session.NodeName} sent a message that is neither a report nor a release");
+                throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST", $"node {session.NodeName} sent a message that is neither a report nor a release");
         }
     }
 
@@ -112,9 +112,9 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
     {
         try
         {
-            while (await session.Answers.WaitToReadAsync(cancellationToken))
+            while (await session.Responses.WaitToReadAsync(cancellationToken))
             {
-                while (session.Answers.TryRead(out var answer)) await answers.WriteAsync(WitnessCodec.Write(answer), cancellationToken);
+                while (session.Responses.TryRead(out var answer)) await answers.WriteAsync(WitnessCodec.ToProto(answer), cancellationToken);
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -13,12 +13,12 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     private const int InboxCapacity = 1024;
 
     private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
-    private readonly Dictionary<string, Served> _clusters = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ServedCluster> _clusters = new(StringComparer.Ordinal);
     private readonly Instant _started = clock.Now;
     private ulong _sessions;
 
     /// <summary>Allocates an id for a new session.</summary>
-    public ulong NextSession() => Interlocked.Increment(ref _sessions);
+    public ulong NextSessionId() => Interlocked.Increment(ref _sessions);
 
     /// <summary>Starts a session. Returns null, or the reason for rejecting it.</summary>
     public async Task<string?> ConnectAsync(WitnessSession session, CancellationToken cancellationToken)
@@ -29,26 +29,26 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     }
 
     /// <summary>Queues a node's report for the loop.</summary>
-    public ValueTask ReportAsync(WitnessSession session, ulong number, NodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => ChangeAsync(
+    public ValueTask ReportAsync(WitnessSession session, ulong number, NodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => UpdateClusterAsync(
         session,
         cluster =>
         {
-            if (cluster.Core.Report(clock.Now, session.Id, number, report, grantEpoch) is { } broken) session.End(broken);
+            if (cluster.Core.Report(clock.Now, session.Id, number, report, grantEpoch) is { } violation) session.End(violation);
         },
         cancellationToken);
 
     /// <summary>Queues a node's release of its grant.</summary>
     public ValueTask ReleaseAsync(WitnessSession session, CancellationToken cancellationToken) =>
-        ChangeAsync(session, cluster => cluster.Core.Release(clock.Now, session.Id), cancellationToken);
+        UpdateClusterAsync(session, cluster => cluster.Core.Release(clock.Now, session.Id), cancellationToken);
 
     /// <summary>Queues the end of a session.</summary>
-    public ValueTask DisconnectAsync(WitnessSession session) => ChangeAsync(
+    public ValueTask DisconnectAsync(WitnessSession session) => UpdateClusterAsync(
         session,
         cluster =>
         {
             cluster.Core.Disconnect(session.Id);
             cluster.Sessions.Remove(session.Id);
-            WitnessLog.SessionEnds(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node closed it or is unreachable");
+            WitnessLog.SessionEnded(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node closed it or is unreachable");
         },
         CancellationToken.None);
 
@@ -79,8 +79,8 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         using var due = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         if (next != Instant.Never)
         {
-            var rest = next - clock.Now;
-            due.CancelAfter(rest > TimeSpan.Zero ? rest + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero); // timers truncate to whole milliseconds
+            var remaining = next - clock.Now;
+            due.CancelAfter(remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero); // timers truncate to whole milliseconds
         }
 
         try
@@ -94,7 +94,7 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     }
 
     // Only for sessions that were admitted, so the cluster exists.
-    private ValueTask ChangeAsync(WitnessSession session, Action<Served> change, CancellationToken cancellationToken) => _inbox.Writer.WriteAsync(
+    private ValueTask UpdateClusterAsync(WitnessSession session, Action<ServedCluster> change, CancellationToken cancellationToken) => _inbox.Writer.WriteAsync(
         () =>
         {
             var cluster = _clusters[session.Cluster];
@@ -105,10 +105,10 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
 
     private string? Connect(WitnessSession session)
     {
-        Served? cluster;
+        ServedCluster? cluster;
         try
         {
-            cluster = Find(session.Cluster);
+            cluster = GetOrLoadCluster(session.Cluster);
         }
         catch (StateException unreadable)
         {
@@ -119,33 +119,33 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         if (cluster.Core.Connect(clock.Now, session.Id, session.Hello) is { } refusal) return refusal;
         cluster.Sessions[session.Id] = session;
         Evaluate(cluster);
-        WitnessLog.SessionBegins(logger, session.Cluster, session.NodeName, session.Hello.Node.Value, WitnessCodec.Word(session.Hello.Algorithm));
+        WitnessLog.SessionStarted(logger, session.Cluster, session.NodeName, session.Hello.Node.Value, WitnessCodec.FormatAlgorithm(session.Hello.Algorithm));
         return null;
     }
 
-    private Served? Find(string name)
+    private ServedCluster? GetOrLoadCluster(string name)
     {
         if (_clusters.TryGetValue(name, out var known)) return known;
         if (_clusters.Count >= WitnessServerConfiguration.ClustersMax) return null;
         var record = store.Load(name, out var warning);
         if (warning is not null) WitnessLog.GrantUnreadable(logger, warning);
-        return _clusters[name] = new Served(name, new WitnessCluster(_started, record));
+        return _clusters[name] = new ServedCluster(name, new WitnessCluster(_started, record));
     }
 
-    private void Evaluate(Served cluster)
+    private void Evaluate(ServedCluster cluster)
     {
         var before = cluster.Core.Epoch;
-        var answers = cluster.Core.Evaluate(clock.Now, out var record);
+        var responses = cluster.Core.Evaluate(clock.Now, out var record);
         if (record is not null) store.Save(cluster.Name, record);
         if (record is not null && cluster.Core.Epoch > before)
         {
-            var reason = answers.FirstOrDefault(answer => answer.Verdict is Verdict.Granted)?.Reason ?? "";
+            var reason = responses.FirstOrDefault(response => response.Verdict is Verdict.Granted)?.Reason ?? "";
             WitnessLog.Granted(logger, cluster.Name, record.Epoch, record.Ring.ToString(), reason);
         }
 
-        foreach (var answer in answers)
+        foreach (var response in responses)
         {
-            if (cluster.Sessions.TryGetValue(answer.Session, out var session)) session.Answer(answer);
+            if (cluster.Sessions.TryGetValue(response.Session, out var session)) session.Respond(response);
         }
 
         foreach (var session in cluster.Sessions.Values)
@@ -155,7 +155,7 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     }
 
     /// <summary>The state and the open sessions of one cluster.</summary>
-    private sealed record Served(string Name, WitnessCluster Core)
+    private sealed record ServedCluster(string Name, WitnessCluster Core)
     {
         public SortedDictionary<ulong, WitnessSession> Sessions { get; } = [];
     }

@@ -13,18 +13,18 @@ namespace Membership.Daemon.Witness.Server;
 internal static class WitnessProcess
 {
     /// <summary>The interval for rechecking the certificates of open connections.</summary>
-    private static readonly TimeSpan CertificatePace = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CertificateRefreshInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The time that sessions get to end on shutdown before they are disconnected.</summary>
-    private static readonly TimeSpan StopMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Validates the configuration and the files that it refers to. Returns exit code 0 if they are valid.</summary>
     /// <exception cref="StartException">The configuration is invalid (exit code 78). The message lists all errors.</exception>
     public static int Check(CommandLine line, TextWriter output)
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
-        var until = Load(configuration).Current.ExpiresAt;
-        output.WriteLine($"{line.ConfigFile}: valid: witness at {configuration.Listen} for {Served(configuration)}");
+        var until = LoadCredentials(configuration).Current.ExpiresAt;
+        output.WriteLine($"{line.ConfigFile}: valid: witness at {configuration.Listen} for {DescribeClusters(configuration)}");
         if (until <= DateTime.UtcNow) output.WriteLine($"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
         return ExitCode.Ok;
     }
@@ -36,7 +36,7 @@ internal static class WitnessProcess
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         using var loggers = LogSetup.Create(line.LogFormat ?? LogSetup.Default, line.LogLevel);
         var logger = loggers.CreateLogger("witness");
-        var credentials = Load(configuration);
+        var credentials = LoadCredentials(configuration);
         credentials.Changed += identity => WitnessLog.CertificatesReloaded(logger, identity.ExpiresAt.ToString("u", CultureInfo.InvariantCulture));
         credentials.Refused += unusable => WitnessLog.CertificatesNotReloaded(logger, unusable.Message);
         using var store = WitnessStore.Open(line.StateDirectory);
@@ -46,20 +46,20 @@ internal static class WitnessProcess
 
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var failures = BackgroundLog.Watch(logger, stop, isShutdown: static _ => false);
-        using var term = Signals.On(PosixSignal.SIGTERM, () => stop.TrySetResult("SIGTERM"));
-        using var interrupt = Signals.On(PosixSignal.SIGINT, () => stop.TrySetResult("SIGINT"));
-        using var hangup = Signals.On(PosixSignal.SIGHUP, listener.Refresh);
+        using var term = Signals.Register(PosixSignal.SIGTERM, () => stop.TrySetResult("SIGTERM"));
+        using var interrupt = Signals.Register(PosixSignal.SIGINT, () => stop.TrySetResult("SIGINT"));
+        using var hangup = Signals.Register(PosixSignal.SIGHUP, listener.Refresh);
         using var ends = new CancellationTokenSource();
         var running = loop.RunAsync(ends.Token);
-        var looking = LookAtCertificatesAsync(listener, ends.Token);
+        var refreshing = RefreshCertificatesAsync(listener, ends.Token);
         await using var server = await StartServerAsync(configuration, listener, loop, loggers, refusals);
-        WitnessLog.Ready(logger, DaemonVersion.Text, string.Join(", ", server.Addresses), Served(configuration), Path.GetFullPath(line.StateDirectory));
-        ServiceManager.OfThisProcess((_, why) => WitnessLog.NotifyFailed(logger, why)).Ready($"witness for {Served(configuration)}");
+        WitnessLog.Ready(logger, DaemonVersion.Text, string.Join(", ", server.Addresses), DescribeClusters(configuration), Path.GetFullPath(line.StateDirectory));
+        ServiceManager.FromEnvironment((_, why) => WitnessLog.NotifyFailed(logger, why)).NotifyReady($"witness for {DescribeClusters(configuration)}");
 
-        await Task.WhenAny(stop.Task, running, looking);
+        await Task.WhenAny(stop.Task, running, refreshing);
         var code = await StopAsync(server, stop, running, logger);
         await ends.CancelAsync();
-        await Task.WhenAll(code == ExitCode.Ok ? running : Task.CompletedTask, looking); // a failure of the loop has already been logged
+        await Task.WhenAll(code == ExitCode.Ok ? running : Task.CompletedTask, refreshing); // a failure of the loop has already been logged
         return code;
     }
 
@@ -68,8 +68,8 @@ internal static class WitnessProcess
         var failure = running.Exception?.InnerException;
         var code = failure is StateException state ? state.ExitCode : failure is not null ? ExitCode.Internal : ExitCode.Ok;
         if (failure is not null) WitnessLog.Failed(logger, code, failure is StateException ? failure.Message : failure.ToString());
-        else if (stop.Task.IsCompleted) WitnessLog.Stops(logger, await stop.Task);
-        using var limit = new CancellationTokenSource(StopMax);
+        else if (stop.Task.IsCompleted) WitnessLog.Stopping(logger, await stop.Task);
+        using var limit = new CancellationTokenSource(StopTimeout);
         await server.StopAsync(limit.Token);
         return code;
     }
@@ -92,9 +92,9 @@ internal static class WitnessProcess
         }
     }
 
-    private static async Task LookAtCertificatesAsync(TlsListener listener, CancellationToken cancellationToken)
+    private static async Task RefreshCertificatesAsync(TlsListener listener, CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(CertificatePace);
+        using var timer = new PeriodicTimer(CertificateRefreshInterval);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken)) listener.Refresh();
@@ -105,7 +105,7 @@ internal static class WitnessProcess
         }
     }
 
-    private static TlsCredentials Load(WitnessServerConfiguration configuration)
+    private static TlsCredentials LoadCredentials(WitnessServerConfiguration configuration)
     {
         try
         {
@@ -117,6 +117,6 @@ internal static class WitnessProcess
         }
     }
 
-    private static string Served(WitnessServerConfiguration configuration) =>
+    private static string DescribeClusters(WitnessServerConfiguration configuration) =>
         configuration.Clusters is null ? "any cluster" : $"clusters {string.Join(", ", configuration.Clusters.Select(cluster => cluster.Name))}";
 }

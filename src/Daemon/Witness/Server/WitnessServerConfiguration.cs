@@ -24,13 +24,13 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
     private const string ClustersRemedy = "Use clusters: any, or a list such as [{ name: web, algorithm: ffsplit }].";
 
     /// <summary>Returns null if the witness serves this cluster with this algorithm; otherwise the reason that it does not.</summary>
-    public string? WhyNot(string cluster, WitnessAlgorithm algorithm)
+    public string? CheckServed(string cluster, WitnessAlgorithm algorithm)
     {
         if (Clusters is null) return null;
         if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served) return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
         return served.Algorithm is null || served.Algorithm == algorithm
             ? null
-            : $"this witness allows only {WitnessCodec.Word(served.Algorithm.Value)} for cluster {cluster}, not {WitnessCodec.Word(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
+            : $"this witness allows only {WitnessCodec.FormatAlgorithm(served.Algorithm.Value)} for cluster {cluster}, not {WitnessCodec.FormatAlgorithm(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
     }
 
     /// <summary>Reads and validates a witness configuration file.</summary>
@@ -47,56 +47,56 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
             throw new StartException(ExitCode.Configuration, $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
         }
 
-        var mistakes = new MistakeList(file);
-        var configuration = Read(file, bytes, mistakes);
-        return configuration ?? throw new StartException(ExitCode.Configuration, string.Join('\n', mistakes.Mistakes));
+        var errors = new ConfigurationErrorList(file);
+        var configuration = Read(file, bytes, errors);
+        return configuration ?? throw new StartException(ExitCode.Configuration, string.Join('\n', errors.Errors));
     }
 
     /// <summary>Parses and validates the content of a file. If it is invalid, adds every error to the list and returns null.</summary>
-    public static WitnessServerConfiguration? Read(string file, ReadOnlySpan<byte> bytes, MistakeList mistakes)
+    public static WitnessServerConfiguration? Read(string file, ReadOnlySpan<byte> bytes, ConfigurationErrorList errors)
     {
-        if (MapBinder.OfFile(bytes, mistakes, "listen: \"0.0.0.0:5403\"", "listen", "tls", "clusters") is not { } map) return null;
+        if (MapBinder.FromFile(bytes, errors, "listen: \"0.0.0.0:5403\"", "listen", "tls", "clusters") is not { } map) return null;
         var listen = ReadListen(map);
         var tls = ReadTls(map, Path.GetDirectoryName(Path.GetFullPath(file)) ?? "/");
         var clusters = ReadClusters(map);
-        return mistakes.IsEmpty ? new WitnessServerConfiguration(listen, tls, clusters) : null;
+        return errors.IsEmpty ? new WitnessServerConfiguration(listen, tls, clusters) : null;
     }
 
     private static IPEndPoint ReadListen(MapBinder file)
     {
         file.Require("listen", ListenRemedy);
-        if (file.Text("listen", "an address and port", ListenRemedy) is not { } text) return new IPEndPoint(IPAddress.None, 0);
-        if (Units.TryEndPoint(text, out var address)) return address;
-        file.Add("listen", $"is {Printable.Value(text)}, not an address and port. {ListenRemedy}");
+        if (file.ReadString("listen", "an address and port", ListenRemedy) is not { } text) return new IPEndPoint(IPAddress.None, 0);
+        if (Units.TryParseEndPoint(text, out var address)) return address;
+        file.AddError("listen", $"is {Printable.Quote(text)}, not an address and port. {ListenRemedy}");
         return address;
     }
 
     private static TlsFiles ReadTls(MapBinder file, string directory)
     {
         file.Require("tls", TlsRemedy);
-        var map = file.Map("tls", TlsRemedy, "ca", "certificate", "key");
-        string At(string key)
+        var map = file.ReadMap("tls", TlsRemedy, "ca", "certificate", "key");
+        string ReadPath(string key)
         {
             map?.Require(key, TlsRemedy);
-            return map?.File(key, directory, TlsRemedy) ?? "";
+            return map?.ReadFilePath(key, directory, TlsRemedy) ?? "";
         }
 
-        return new TlsFiles { Authorities = At("ca"), Certificate = At("certificate"), Key = At("key") };
+        return new TlsFiles { Authorities = ReadPath("ca"), Certificate = ReadPath("certificate"), Key = ReadPath("key") };
     }
 
     private static List<WitnessedCluster>? ReadClusters(MapBinder file)
     {
-        if (file.Require("clusters", ClustersRemedy) is not { } place) return null;
-        if (place is YamlScalar { Text: "any" }) return null;
-        var items = file.List("clusters", ClustersRemedy);
-        if (place is YamlList && items.Count is 0 or > ClustersMax) file.Add("clusters", $"has {items.Count} entries, but must have 1 to {ClustersMax}. {ClustersRemedy}");
+        if (file.Require("clusters", ClustersRemedy) is not { } value) return null;
+        if (value is YamlScalar { Text: "any" }) return null;
+        var items = file.ReadList("clusters", ClustersRemedy);
+        if (value is YamlList && items.Count is 0 or > ClustersMax) file.AddError("clusters", $"has {items.Count} entries, but must have 1 to {ClustersMax}. {ClustersRemedy}");
         var clusters = new List<WitnessedCluster>();
         for (var i = 0; i < items.Count; i++)
         {
-            if (file.Map(items[i], $"clusters[{i}]", ClustersRemedy, "name", "algorithm") is not { } map) continue;
+            if (file.ReadMap(items[i], $"clusters[{i}]", ClustersRemedy, "name", "algorithm") is not { } map) continue;
             var name = ConfigurationReader.ReadName(map, "name", ClustersRemedy);
-            if (ConfigurationReader.IsName(name) && clusters.Exists(other => other.Name == name)) map.Add("name", $"is {name}, which is listed twice. Delete one of the entries.");
-            var algorithm = map.Choice("algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
+            if (ConfigurationReader.IsName(name) && clusters.Exists(other => other.Name == name)) map.AddError("name", $"is {name}, which is listed twice. Delete one of the entries.");
+            var algorithm = map.ReadChoice("algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
             clusters.Add(new WitnessedCluster(name, algorithm));
         }
 

@@ -7,10 +7,10 @@ namespace Membership.Daemon.Witness.Server;
 internal sealed class WitnessSession(ulong id, string cluster, string nodeName, SessionHello hello)
 {
     /// <summary>The number of responses queued for a slow node. Older ones are dropped, because the newest supersedes them.</summary>
-    private const int AnswersMax = 4;
+    private const int ResponsesMax = 4;
 
-    private readonly Channel<SessionAnswer> _answers = Channel.CreateBounded<SessionAnswer>(
-        new BoundedChannelOptions(AnswersMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
+    private readonly Channel<SessionResponse> _responses = Channel.CreateBounded<SessionResponse>(
+        new BoundedChannelOptions(ResponsesMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -27,7 +27,7 @@ internal sealed class WitnessSession(ulong id, string cluster, string nodeName, 
     public SessionHello Hello { get; } = hello;
 
     /// <summary>The responses waiting to be sent to the node.</summary>
-    public ChannelReader<SessionAnswer> Answers => _answers.Reader;
+    public ChannelReader<SessionResponse> Responses => _responses.Reader;
 
     /// <summary>Completes when the witness has ended the session.</summary>
     public Task Ended => _ended.Task;
@@ -36,7 +36,7 @@ internal sealed class WitnessSession(ulong id, string cluster, string nodeName, 
     public string? EndReason { get; private set; }
 
     /// <summary>Queues a response for the node. Called by the witness loop.</summary>
-    public void Answer(SessionAnswer answer) => _answers.Writer.TryWrite(answer);
+    public void Respond(SessionResponse response) => _responses.Writer.TryWrite(response);
 
     /// <summary>Ends the session. Called by the witness loop.</summary>
     public void End(string reason)

@@ -10,11 +10,11 @@ namespace Membership.Daemon.Witness.Server;
 /// <remarks>If neither copy is readable, the cluster is treated as unknown. It then waits one lease for the votes, so two grants never overlap.</remarks>
 internal sealed class WitnessStore : IDisposable
 {
-    private const int HeadBytes = 8 + 2 + 8 + 8 + 8 + 2;
+    private const int HeaderBytes = 8 + 2 + 8 + 8 + 8 + 2;
     private const int MemberBytes = 10;
     private const int EraBytes = 8;
     private const int TailBytes = EraBytes + 8 + 8;
-    private const int ElsewhereBytes = 2 + 8;
+    private const int LastGrantEntryBytes = 2 + 8;
     private const long HoldMillisecondsMax = 24 * 3600 * 1000;
 
     private const string Consequence = "The witness cannot continue, because a grant must be saved before it is sent. "
@@ -24,7 +24,7 @@ internal sealed class WitnessStore : IDisposable
     public static readonly FileFormat<GrantRecord> GrantFile = new("MBRWITN1", Encode, Decode);
 
     private readonly DurableDirectory _directory;
-    private readonly Dictionary<string, TwinFiles<GrantRecord>> _grants = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, MirroredFile<GrantRecord>> _grants = new(StringComparer.Ordinal);
 
     private WitnessStore(DurableDirectory directory) => _directory = directory;
 
@@ -67,16 +67,16 @@ internal sealed class WitnessStore : IDisposable
     public void Dispose() => _directory.Dispose();
 
     // Cluster names contain only letters, digits, dots, dashes and underscores, so these file names cannot escape the directory or collide with lock or grant.new.
-    private TwinFiles<GrantRecord> FilesOf(string cluster)
+    private MirroredFile<GrantRecord> FilesOf(string cluster)
     {
-        if (!_grants.TryGetValue(cluster, out var files)) _grants[cluster] = files = new TwinFiles<GrantRecord>(_directory, $"cluster-{cluster}", GrantFile);
+        if (!_grants.TryGetValue(cluster, out var files)) _grants[cluster] = files = new MirroredFile<GrantRecord>(_directory, $"cluster-{cluster}", GrantFile);
         return files;
     }
 
     private static byte[] Encode(GrantRecord record)
     {
-        var tailAt = HeadBytes + (record.Members.Count * MemberBytes);
-        var bytes = new byte[tailAt + TailBytes + (record.Elsewhere.Count * ElsewhereBytes)];
+        var tailOffset = HeaderBytes + (record.Members.Count * MemberBytes);
+        var bytes = new byte[tailOffset + TailBytes + (record.LastGrantElsewhere.Count * LastGrantEntryBytes)];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, record.Epoch);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), record.Ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(10), record.Ring.Sequence);
@@ -85,21 +85,21 @@ internal sealed class WitnessStore : IDisposable
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(34), (ushort)record.Members.Count);
         for (var i = 0; i < record.Members.Count; i++)
         {
-            var at = bytes.AsSpan(HeadBytes + (i * MemberBytes));
+            var at = bytes.AsSpan(HeaderBytes + (i * MemberBytes));
             BinaryPrimitives.WriteUInt16LittleEndian(at, record.Members[i].Node.Value);
-            BinaryPrimitives.WriteUInt64LittleEndian(at[2..], record.Members[i].Boot);
+            BinaryPrimitives.WriteUInt64LittleEndian(at[2..], record.Members[i].Incarnation);
         }
 
-        var tail = bytes.AsSpan(tailAt);
+        var tail = bytes.AsSpan(tailOffset);
         BinaryPrimitives.WriteUInt64LittleEndian(tail, record.Era);
-        BinaryPrimitives.WriteUInt64LittleEndian(tail[EraBytes..], record.Terms);
+        BinaryPrimitives.WriteUInt64LittleEndian(tail[EraBytes..], record.VotingNumber);
         BinaryPrimitives.WriteInt64LittleEndian(tail[(EraBytes + 8)..], (long)record.Settle.TotalMilliseconds);
-        var elsewhere = tail[TailBytes..];
-        foreach (var (node, grant) in record.Elsewhere)
+        var lastGrants = tail[TailBytes..];
+        foreach (var (node, grant) in record.LastGrantElsewhere)
         {
-            BinaryPrimitives.WriteUInt16LittleEndian(elsewhere, node.Value);
-            BinaryPrimitives.WriteUInt64LittleEndian(elsewhere[2..], grant);
-            elsewhere = elsewhere[ElsewhereBytes..];
+            BinaryPrimitives.WriteUInt16LittleEndian(lastGrants, node.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(lastGrants[2..], grant);
+            lastGrants = lastGrants[LastGrantEntryBytes..];
         }
 
         return bytes;
@@ -107,18 +107,18 @@ internal sealed class WitnessStore : IDisposable
 
     private static GrantRecord? Decode(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < HeadBytes) return null;
+        if (bytes.Length < HeaderBytes) return null;
         var hold = BinaryPrimitives.ReadInt64LittleEndian(bytes[26..]);
         var count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[34..]);
-        var tail = bytes[Math.Min(bytes.Length, HeadBytes + (count * MemberBytes))..];
-        var isWhole = tail.Length >= TailBytes && (tail.Length - TailBytes) % ElsewhereBytes == 0;
-        if (count > NodeTable.Max || bytes.Length != HeadBytes + (count * MemberBytes) + tail.Length || !(isWhole || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax) return null;
-        var settle = isWhole ? BinaryPrimitives.ReadInt64LittleEndian(tail[(EraBytes + 8)..]) : 0;
+        var tail = bytes[Math.Min(bytes.Length, HeaderBytes + (count * MemberBytes))..];
+        var hasFullTail = tail.Length >= TailBytes && (tail.Length - TailBytes) % LastGrantEntryBytes == 0;
+        if (count > NodeTable.Max || bytes.Length != HeaderBytes + (count * MemberBytes) + tail.Length || !(hasFullTail || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax) return null;
+        var settle = hasFullTail ? BinaryPrimitives.ReadInt64LittleEndian(tail[(EraBytes + 8)..]) : 0;
         if (settle is < 0 or > HoldMillisecondsMax) return null;
         var members = new ViewMember[count];
         for (var i = 0; i < count; i++)
         {
-            var at = bytes[(HeadBytes + (i * MemberBytes))..];
+            var at = bytes[(HeaderBytes + (i * MemberBytes))..];
             members[i] = new ViewMember(new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(at)), BinaryPrimitives.ReadUInt64LittleEndian(at[2..]));
         }
 
@@ -126,16 +126,16 @@ internal sealed class WitnessStore : IDisposable
         return new GrantRecord(BinaryPrimitives.ReadUInt64LittleEndian(bytes), ring, members, TimeSpan.FromMilliseconds(hold))
         {
             Era = tail.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(tail),
-            Terms = isWhole ? BinaryPrimitives.ReadUInt64LittleEndian(tail[EraBytes..]) : 0,
+            VotingNumber = hasFullTail ? BinaryPrimitives.ReadUInt64LittleEndian(tail[EraBytes..]) : 0,
             Settle = TimeSpan.FromMilliseconds(settle),
-            Elsewhere = isWhole ? DecodeElsewhere(tail[TailBytes..]) : new SortedDictionary<NodeId, ulong>(),
+            LastGrantElsewhere = hasFullTail ? DecodeLastGrants(tail[TailBytes..]) : new SortedDictionary<NodeId, ulong>(),
         };
     }
 
-    private static SortedDictionary<NodeId, ulong> DecodeElsewhere(ReadOnlySpan<byte> bytes)
+    private static SortedDictionary<NodeId, ulong> DecodeLastGrants(ReadOnlySpan<byte> bytes)
     {
-        SortedDictionary<NodeId, ulong> elsewhere = [];
-        for (; !bytes.IsEmpty; bytes = bytes[ElsewhereBytes..]) elsewhere[new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes))] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[2..]);
-        return elsewhere;
+        SortedDictionary<NodeId, ulong> lastGrants = [];
+        for (; !bytes.IsEmpty; bytes = bytes[LastGrantEntryBytes..]) lastGrants[new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes))] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[2..]);
+        return lastGrants;
     }
 }

@@ -23,9 +23,9 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
     private readonly Metadata _trailers = [];
     private volatile RpcException? _revoked;
     private ServerCallContext? _inner;
-    private CancellationTokenRegistration _inherited;
+    private CancellationTokenRegistration _innerCancellation;
     private Metadata? _headers;
-    private Action? _unanswered;
+    private Action? _onUnanswered;
 
     public GuardedContext(HttpContext http, IMethod method, CancellationToken stopping)
     {
@@ -50,7 +50,7 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
     public Status Outcome { get; set; } = new(StatusCode.Internal, "The request could not be read.");
 
     /// <summary>The status with which the call was revoked, or null while the caller is still authorized.</summary>
-    public Status? Revoked => _revoked?.Status;
+    public Status? RevocationStatus => _revoked?.Status;
 
     /// <summary>True if the client has disconnected or cancelled the call.</summary>
     public bool IsAborted => _http.RequestAborted.IsCancellationRequested;
@@ -58,14 +58,14 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
     public bool IsStopping => _stopping.IsCancellationRequested;
 
     /// <summary>Returns the instance that belongs to one of the gRPC package's call contexts.</summary>
-    public static GuardedContext Of(ServerCallContext inner) => inner.GetHttpContext().Features.Get<GuardedContext>()!;   // the middleware sets this feature for every call
+    public static GuardedContext From(ServerCallContext inner) => inner.GetHttpContext().Features.Get<GuardedContext>()!;   // the middleware sets this feature for every call
 
     /// <summary>Attaches the gRPC package's context just before the handler runs. The deadline, status and trailers then come from that context.</summary>
     public void Attach(ServerCallContext inner)
     {
         _inner = inner;
         foreach (var entry in _trailers) inner.ResponseTrailers.Add(entry);
-        _inherited = inner.CancellationToken.UnsafeRegister(static call => ((GuardedContext)call!).Cancel(), this);   // propagates the call's deadline
+        _innerCancellation = inner.CancellationToken.UnsafeRegister(static call => ((GuardedContext)call!).Cancel(), this);   // propagates the call's deadline
     }
 
     /// <summary>Terminates the call with the given status, regardless of what its handler returns.</summary>
@@ -75,23 +75,23 @@ internal sealed class GuardedContext : ServerCallContext, IDisposable
         Cancel();
     }
 
-    public void OnUnanswered(Action act)
+    public void OnUnanswered(Action action)
     {
-        _unanswered = act;
+        _onUnanswered = action;
 
         // This token fires if and only if the client leaves before the response is complete, though possibly long after the call has ended.
-        _http.RequestAborted.UnsafeRegister(static act => ((Action)act!)(), act);
+        _http.RequestAborted.UnsafeRegister(static action => ((Action)action!)(), action);
     }
 
     /// <summary>Called after the gRPC package has ended the call. If it ended with an error, the client never sees the handler's response, so the unanswered callback runs.</summary>
-    public void End()
+    public void OnCallEnded()
     {
-        if (Status.StatusCode != StatusCode.OK) _unanswered?.Invoke();
+        if (Status.StatusCode != StatusCode.OK) _onUnanswered?.Invoke();
     }
 
     public void Dispose()
     {
-        _inherited.Dispose();
+        _innerCancellation.Dispose();
         _cancellation.Dispose();
     }
 

@@ -5,10 +5,10 @@ namespace Membership.Grpc.Server.Calls;
 
 /// <summary>Writes the replies of a stream so that cancellation abandons only the write. The gRPC package would reset the call instead, and the client would never receive its status.</summary>
 /// <remarks>A handler passes the same token for every write, so one cancellation registration serves all its messages.</remarks>
-internal sealed class GuardedWriter<T>(IServerStreamWriter<T> inner, PipeWriter output, CancellationToken ends) : IServerStreamWriter<T>, IDisposable
+internal sealed class GuardedWriter<T>(IServerStreamWriter<T> inner, PipeWriter output, CancellationToken callCancellation) : IServerStreamWriter<T>, IDisposable
 {
-    private CancellationToken _watched;
-    private CancellationTokenRegistration _watching;
+    private CancellationToken _registeredToken;
+    private CancellationTokenRegistration _registration;
 
     public WriteOptions? WriteOptions
     {
@@ -16,20 +16,20 @@ internal sealed class GuardedWriter<T>(IServerStreamWriter<T> inner, PipeWriter 
         set => inner.WriteOptions = value;
     }
 
-    public Task WriteAsync(T message) => WriteAsync(message, ends);
+    public Task WriteAsync(T message) => WriteAsync(message, callCancellation);
 
     public Task WriteAsync(T message, CancellationToken cancellationToken)
     {
-        if (cancellationToken != _watched) Watch(cancellationToken);
+        if (cancellationToken != _registeredToken) RegisterCancellation(cancellationToken);
         return cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : inner.WriteAsync(message, CancellationToken.None);
     }
 
-    public void Dispose() => _watching.Dispose();
+    public void Dispose() => _registration.Dispose();
 
-    private void Watch(CancellationToken token)
+    private void RegisterCancellation(CancellationToken token)
     {
-        _watching.Dispose();
-        _watched = token;
-        _watching = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);   // the state is the non-null argument passed here
+        _registration.Dispose();
+        _registeredToken = token;
+        _registration = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);   // the state is the non-null argument passed here
     }
 }

@@ -22,9 +22,9 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     /// <summary>The timeout for a TLS handshake.</summary>
     public static readonly TimeSpan HandshakeMax = TimeSpan.FromSeconds(5);
 
-    private static readonly object Between = new();
+    private static readonly object IntermediatesKey = new();
 
-    private readonly ConcurrentDictionary<ConnectionContext, X509Certificate2> _open = new();
+    private readonly ConcurrentDictionary<ConnectionContext, X509Certificate2> _connections = new();
 
     /// <summary>The address to listen on. Port 0 selects a free port.</summary>
     public IPEndPoint Address { get; } = address;
@@ -39,23 +39,23 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     public Action<string, string>? Refused { get; init; }
 
     /// <summary>The number of connections that have completed their handshake.</summary>
-    public int Count => _open.Count;
+    public int Count => _connections.Count;
 
     /// <summary>Reloads the certificate files if they have changed, and closes the connections whose client certificate is no longer valid.</summary>
     public void Refresh()
     {
         var identity = credentials.Refresh();
-        foreach (var (connection, certificate) in _open)
+        foreach (var (connection, certificate) in _connections)
         {
-            if (identity.Vouches(certificate, connection.Items.TryGetValue(Between, out var sent) ? (X509Certificate2Collection?)sent : null)) continue;
-            Refused?.Invoke(Remote(connection), $"its certificate ({certificate.Subject}) has expired or is no longer signed by a trusted CA");
+            if (identity.Vouches(certificate, connection.Items.TryGetValue(IntermediatesKey, out var intermediates) ? (X509Certificate2Collection?)intermediates : null)) continue;
+            Refused?.Invoke(FormatRemoteAddress(connection), $"its certificate ({certificate.Subject}) has expired or is no longer signed by a trusted CA");
             connection.Abort(new ConnectionAbortedException("The client's certificate is no longer valid."));
         }
     }
 
     internal void Listen(KestrelServerOptions kestrel)
     {
-        var gate = new ConnectionGate(Limits);
+        var gate = new ConnectionLimiter(Limits);
         kestrel.Listen(Address, listen =>
         {
             listen.Protocols = HttpProtocols.Http2;
@@ -63,21 +63,21 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
             {
                 if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket) HalfOpenConnections.Cut(socket);
                 var source = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "unknown";
-                var to = (connection.LocalEndPoint as IPEndPoint)?.Address;
-                if (Within is { } network && (to is null || !network.Contains(to)))
+                var localAddress = (connection.LocalEndPoint as IPEndPoint)?.Address;
+                if (Within is { } network && (localAddress is null || !network.Contains(localAddress)))
                 {
-                    Refused?.Invoke(Remote(connection), $"the local address {to} is outside the configured network");
+                    Refused?.Invoke(FormatRemoteAddress(connection), $"the local address {localAddress} is outside the configured network");
                     return;
                 }
-                using var entered = gate.TryEnter(source, out var why);
-                if (entered is null) Refused?.Invoke(Remote(connection), why);
+                using var slot = gate.TryEnter(source, out var why);
+                if (slot is null) Refused?.Invoke(FormatRemoteAddress(connection), why);
                 else await next(connection).ConfigureAwait(false);
             });
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
                 HandshakeTimeout = HandshakeMax,
                 OnConnection = context => ValueTask.FromResult(credentials.Refresh().ServerOptions(
-                    (_, certificate, chain, errors) => Check(context.Connection, certificate, chain, errors))),
+                    (_, certificate, chain, errors) => ValidateClientCertificate(context.Connection, certificate, chain, errors))),
             });
             listen.Use(next => connection => ServeAsync(connection, next));
         });
@@ -87,35 +87,35 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     {
         if (connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not { } certificate)
         {
-            Refused?.Invoke(Remote(connection), "it has no certificate");   // defensive: the handshake already requires a certificate
+            Refused?.Invoke(FormatRemoteAddress(connection), "it has no certificate");   // defensive: the handshake already requires a certificate
             return;
         }
-        _open[connection] = certificate;
+        _connections[connection] = certificate;
         try
         {
             await next(connection).ConfigureAwait(false);
         }
         finally
         {
-            _open.TryRemove(connection, out _);
+            _connections.TryRemove(connection, out _);
         }
     }
 
-    private bool Check(ConnectionContext connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private bool ValidateClientCertificate(ConnectionContext connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         if (errors == SslPolicyErrors.None)
         {
             // The intermediate certificates are sent only in the handshake. Copy them, because the chain is disposed when this callback returns.
-            connection.Items[Between] = new X509Certificate2Collection((X509Certificate2[])[.. chain!.ChainElements.Skip(1).SkipLast(1).Select(static element => X509CertificateLoader.LoadCertificate(element.Certificate.RawDataMemory.Span))]);
+            connection.Items[IntermediatesKey] = new X509Certificate2Collection((X509Certificate2[])[.. chain!.ChainElements.Skip(1).SkipLast(1).Select(static element => X509CertificateLoader.LoadCertificate(element.Certificate.RawDataMemory.Span))]);
             return true;
         }
 
         var why = certificate is null
             ? "it has no certificate"
             : $"its certificate ({certificate.Subject}) is not valid: {string.Join("; ", chain?.ChainStatus.Select(status => status.StatusInformation.TrimEnd('.', ' ', '\n')) ?? [errors.ToString()])}";
-        Refused?.Invoke(Remote(connection), why);
+        Refused?.Invoke(FormatRemoteAddress(connection), why);
         return false;
     }
 
-    private static string Remote(ConnectionContext connection) => connection.RemoteEndPoint?.ToString() ?? "unknown";
+    private static string FormatRemoteAddress(ConnectionContext connection) => connection.RemoteEndPoint?.ToString() ?? "unknown";
 }

@@ -31,7 +31,7 @@ internal sealed record Faults
     public int Messages { get; init; }
 
     /// <summary>As a promise states it.</summary>
-    public string Text => $"{Crashes} crashes, {Cuts} cuts, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.Word(Lost)} messages")} lost, {EarlyTimers} timers before what is under way, {2 * Messages} messages";
+    public string Text => $"{Crashes} crashes, {Cuts} cuts, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.EnumName(Lost)} messages")} lost, {EarlyTimers} timers before what is under way, {2 * Messages} messages";
 }
 
 /// <summary>Two or three nodes over ideal links: each pair of machines has a line that keeps its order, and every change of what can be reached is told, at any later step.</summary>
@@ -77,12 +77,12 @@ internal sealed class IdealCluster
     }
 
     /// <summary>Bytes of the ring, or whom the sender's links reach.</summary>
-    private readonly record struct Packet(byte[] Bytes, BootId Boot, NodeSet? Row)
+    private readonly record struct Packet(byte[] Bytes, IncarnationId Boot, NodeSet? Row)
     {
         public PacketKind Kind => Row is null ? (PacketKind)Bytes[0] : default;
     }
 
-    private readonly record struct News(BootId Boot, bool IsReachable);
+    private readonly record struct News(IncarnationId Boot, bool IsReachable);
 
     public NodeTable Nodes { get; }
 
@@ -132,7 +132,7 @@ internal sealed class IdealCluster
     public void Tell(IdealNode node, object what)
     {
         if (_told is not { } told) return;
-        told($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} {(what is TotemFact fact ? Describe.Of(fact, Nodes) : what is QuorumState state ? Describe.Of(state) : what)}");
+        told($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} {(what is TotemLogEvent fact ? Describe.Format(fact, Nodes) : what is QuorumState state ? Describe.Format(state) : what)}");
     }
 
     private Action<string>? _told;

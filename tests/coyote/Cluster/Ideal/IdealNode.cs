@@ -24,7 +24,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     public QuorumNode? Quorum { get; private set; }
 
-    public BootId Boot { get; private set; }
+    public IncarnationId Boot { get; private set; }
 
     public int Incarnation { get; private set; } = -1;
 
@@ -56,7 +56,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     public void Start(TotemOptions totem, QuorumOptions quorum)
     {
         _boots++;
-        Boot = new BootId(0, ((ulong)(Position + 1) << 32) | _boots);
+        Boot = new IncarnationId(0, ((ulong)(Position + 1) << 32) | _boots);
         Incarnation = _cluster.History.Begin(new ViewMember(totem.Self, Boot.Short));
         Ring = new TotemNode(totem, Boot.Short, Reserved, Reserved, IdealCluster.FrameBytes);
         Quorum = new QuorumNode(quorum, Boot.Short, Record);
@@ -80,13 +80,13 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         Drain();
     }
 
-    public void Receive(int from, BootId boot, ReadOnlySpan<byte> packet)
+    public void Receive(int from, IncarnationId boot, ReadOnlySpan<byte> packet)
     {
         Ring!.OnPacket(_cluster.Now, _cluster.Nodes[from], boot, packet, this); // it is up
         Drain();
     }
 
-    public void Learn(int peer, BootId boot, bool isReachable)
+    public void Learn(int peer, IncarnationId boot, bool isReachable)
     {
         Ring!.OnPeer(_cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead, isReachable ? PeerReason.Handshake : PeerReason.Silent, this); // it is up
         Reached = isReachable ? Reached.With(peer) : Reached.Without(peer);
@@ -94,7 +94,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         Drain();
     }
 
-    public void LearnRow(int peer, BootId boot, NodeSet reached)
+    public void LearnRow(int peer, IncarnationId boot, NodeSet reached)
     {
         Ring!.OnRow(_cluster.Now, _cluster.Nodes[peer], boot, reached, this); // it is up
         Drain();
@@ -145,7 +145,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void ITotemEffects.InstallView(View view)
     {
-        Seen = KeyedHashCipherSuite.Fold(Seen ^ view.Id.Ring.Sequence ^ (view.Id.Old.Sequence << 32), []);
+        Seen = KeyedHashCipherSuite.Fold(Seen ^ view.Id.Ring.Sequence ^ (view.Id.OldRing.Sequence << 32), []);
         _cluster.History.Installed(Incarnation, _cluster.Now.Nanoseconds, view.Id, view.Members);
         if (!view.Transitional) (View, DeliveredInView) = (view, 0);
         Quorum!.OnView(_cluster.Now, view, this); // it is up
@@ -180,12 +180,12 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     {
     }
 
-    void ITotemEffects.Fact(TotemFact fact)
+    void ITotemEffects.LogEvent(TotemLogEvent totemEvent)
     {
-        if (fact is TotemFact.Consensus consensus) _cluster.Proposed[consensus.Ring] = consensus.Members;
-        if (fact is TotemFact.Recovering recovering && _cluster.Proposed.TryGetValue(recovering.Ring, out var members))
-            _cluster.History.Recovering(Incarnation, recovering.Old, _cluster.Nodes.Nodes(members));
-        _cluster.Tell(this, fact);
+        if (totemEvent is TotemLogEvent.Consensus consensus) _cluster.Proposed[consensus.Ring] = consensus.Members;
+        if (totemEvent is TotemLogEvent.Recovering recovering && _cluster.Proposed.TryGetValue(recovering.Ring, out var members))
+            _cluster.History.Recovering(Incarnation, recovering.OldRing, _cluster.Nodes.Nodes(members));
+        _cluster.Tell(this, totemEvent);
     }
 
     void ITotemEffects.Left()

@@ -67,13 +67,13 @@ public sealed class IdealSuites : ISuites
     private static SharingRules Sharing { get; } = new()
     {
         IsShared = type =>
-            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(QuorumTerms) || type == typeof(Electorate) || type == typeof(ClusterConfigurationState) ||
+            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(VotingConfiguration) || type == typeof(VoterSet) || type == typeof(ClusterConfigurationState) ||
             type == typeof(TotemOptions) || type == typeof(QuorumOptions),
     };
 
     private static HashingRules Hashing { get; } = new()
     {
-        Ignored = [typeof(NodeTable), typeof(TotemOptions), typeof(QuorumOptions), typeof(Electorate), typeof(ClusterConfigurationState), typeof(TotemCounters), typeof(FramePool), typeof(Cliques), typeof(HearingMatrix), typeof(QuorumLease)],
+        Ignored = [typeof(NodeTable), typeof(TotemOptions), typeof(QuorumOptions), typeof(VoterSet), typeof(ClusterConfigurationState), typeof(TotemCounters), typeof(FramePool), typeof(Cliques), typeof(ConnectivityMatrix), typeof(QuorumLease)],
         IgnoredFields =
         [
             "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._received", "TotemNode._receivedCommit",

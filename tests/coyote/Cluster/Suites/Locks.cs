@@ -49,7 +49,7 @@ internal static class Locks
     }
 
     private static string Describe(Host host) => host.Node is not { } node ? $"{host.Id} is down"
-        : $"{host.Id} {(node.Locks.IsClear ? "is sure that nobody outside has one" : node.Locks.IsLive ? "is not sure that nobody outside has one" : "has no table")} and knows of ({string.Join(", ", node.Locks.Lines)})";
+        : $"{host.Id} {(node.Locks.EarlierLeasesExpired ? "is sure that nobody outside has one" : node.Locks.IsLive ? "is not sure that nobody outside has one" : "has no table")} and knows of ({string.Join(", ", node.Locks.Entries)})";
 
     /// <summary>Whoever has it at some step gives it back, and wants it again.</summary>
     private static void OfferTurn(this Play play, LockUser user) => play.Offer(
@@ -138,10 +138,10 @@ internal static class Locks
         foreach (var host in play.Hosts)
         {
             if (host.Node is not { Locks.IsLive: true } node) continue;
-            foreach (var line in node.Locks.Lines)
+            foreach (var line in node.Locks.Entries)
             {
                 var owner = play.Hosts.First(other => other.Id == line.Session.Node);
-                play.Assert(line.Session.Boot == owner.Boot.Short, $"I46: after all daemons had died node {host.Id} knows of {line}");
+                play.Assert(line.Session.Incarnation == owner.Boot.Short, $"I46: after all daemons had died node {host.Id} knows of {line}");
             }
         }
     }

@@ -229,7 +229,7 @@ internal static class Owners
     {
         foreach (var host in play.Hosts)
         {
-            if (host.Node is { Replication: { IsPrimary: true, IsClear: false } replication } && replication.NextDeadline - host.Local < TimeSpan.FromMilliseconds(5)) return true;
+            if (host.Node is { Replication: { IsPrimary: true, EarlierLeasesExpired: false } replication } && replication.NextDeadline - host.Local < TimeSpan.FromMilliseconds(5)) return true;
         }
 
         return false;
@@ -258,7 +258,7 @@ internal static class Owners
         var owner = Begin(play);
         play.DoNow(() => owner.Operate(new Operation.Act(Spoken, ResourceAction.Start, default)));
         play.Pass(StartTimeMax, () => play.Hosts.Any(host => host.Keeps(Spoken)));
-        var newest = default((Place, bool));
+        var newest = default((LogPosition, bool));
         play.AfterEachStep = () =>
         {
             CheckOwners(play);
@@ -283,7 +283,7 @@ internal static class Owners
         play.Settle();
     }
 
-    private static void CheckWord(Play play, ref (Place Place, bool IsStopped) newest)
+    private static void CheckWord(Play play, ref (LogPosition Place, bool IsStopped) newest)
     {
         foreach (var host in play.Hosts)
         {
@@ -298,12 +298,12 @@ internal static class Owners
     private static void FallApart(Play play)
     {
         Begin(play);
-        NodeFact? defect = null;
-        play.World.FactReported = (_, fact) => defect ??= fact as NodeFact.TablesDiffered;
+        NodeLogEvent? defect = null;
+        play.World.FactReported = (_, fact) => defect ??= fact as NodeLogEvent.TablesDiverged;
         play.AfterEachStep = () =>
         {
             CheckOwners(play);
-            if (defect is not null) play.Assert(false, $"I42: {Describe.Of(defect, play.World.Nodes)}");
+            if (defect is not null) play.Assert(false, $"I42: {Describe.Format(defect, play.World.Nodes)}");
         };
         foreach (var host in play.Hosts) play.Offer(host.Position, () => host.Operate(new Operation.Act(Moving, ResourceAction.Move, host.Id)), play.Steps + play.Choose(10));
         var sides = play.Shuffled(0, 0, 1, 1);

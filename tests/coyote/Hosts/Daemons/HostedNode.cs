@@ -29,7 +29,7 @@ internal sealed class HostedNode
     private readonly ViewHistory _views = new();
     private readonly DeliveryLog _log = new(LogBytes);
     private readonly GroupLog _groupLog = new(LogBytes);
-    private readonly GroupHub _hub;
+    private readonly GroupEventRouter _hub;
     private readonly ReceiptTable _receipts;
 
     /// <param name="ring">Its network.</param>
@@ -43,22 +43,22 @@ internal sealed class HostedNode
         _world = ring.World;
         var configuration = Configurations[nodes].Value;
         var self = configuration.Nodes[id - 1];
-        _hub = new GroupHub(self.Id, _groupLog);
+        _hub = new GroupEventRouter(self.Id, _groupLog);
         _receipts = new ReceiptTable(configuration.Ring.MessageBytesMax);
-        var bootId = new BootId(((ulong)id << 32) | boot, id + (100 * boot));
+        var bootId = new IncarnationId(((ulong)id << 32) | boot, id + (100 * boot));
         Verdicts = new QuorumHistory(_views);
         var observer = new RingObserver(
-            self.Id, bootId.Short, new RingRecords(_log, _views, Verdicts, new PendingChanges(), _hub, _receipts, new NodeStates(self.Id)), static _ => { });
+            self.Id, bootId.Short, new RingRecords(_log, _views, Verdicts, new PendingChanges(), _hub, _receipts, new NodeStateTracker(self.Id)), static _ => { });
         keys ??= [new ClusterKey(1, true, new byte[32])];
         var reserved = boot * 4096;
-        var start = new NodeStart(
+        var start = new NodeStartOptions(
             configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), bootId,
             reserved, reserved + 2048, id);
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id, SubmitCapacity = submitCapacity };
         Ports = ring.Open(id - 1);
         Lanes = new MemoryLanes(Ports);
         Host = RingHost.Open(options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Ports);
-        Services = new GroupServices(self.Id, bootId.Short, Host, _hub, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time, new ClientCuts(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { Lanes = Lanes };
+        Services = new GroupServices(self.Id, bootId.Short, Host, _hub, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time, new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = Lanes };
         Groups = new GroupApi(Services, _leaving.Token);
         Ports.Thread = _thread = _world.StartThread($"ring of node {id}", Host.Run);
         _world.Shows(() => (uint)Members | ((ulong)(uint)Groups.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0) | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
@@ -114,10 +114,10 @@ internal sealed class HostedNode
 
     private async Task EndAsync()
     {
-        _receipts.FailAll(ReceiptTable.Unknown, Host.Clock.Absolute(Host.Clock.Now));
+        _receipts.FailAll(ReceiptTable.OutcomeUnknownText, Host.Clock.ToMonotonicNanoseconds(Host.Clock.Now));
         _log.End();
         _hub.End();
-        await Groups.SessionsEndAsync();
+        await Groups.DrainSessionsAsync();
         HasStopped = true;
     }
 
@@ -126,7 +126,7 @@ internal sealed class HostedNode
         var text = new StringBuilder("cluster: web\nkey_file: k\ntiming: lan\nnodes:\n");
         for (var id = 1; id <= nodes; id++) text.Append(System.Globalization.CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n");
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text.ToString()), "n1");
-        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
+        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 
     /// <summary>A disk that writes whenever it is picked.</summary>

@@ -9,25 +9,25 @@ using Proto = Membership.V1;
 namespace Membership.Exploration.Hosts.Daemons;
 
 /// <summary>The lanes of one daemon of a world.</summary>
-internal sealed class MemoryLanes(MemoryPorts ports) : ILanes
+internal sealed class MemoryLanes(MemoryPorts ports) : IFastPathProvider
 {
     private const int RequestBytesMax = 1 << 20;
 
-    private readonly Dictionary<Guid, LaneOffer> _offers = [];
+    private readonly Dictionary<Guid, FastPathOffer> _offers = [];
     private int _tickets;
 
     /// <inheritdoc/>
-    public LaneOffer Offer(UnixPeer? client)
+    public FastPathOffer CreateOffer(UnixPeer? client)
     {
         var ticket = new Guid(++_tickets, 0, 0, new byte[8]);
-        return _offers[ticket] = new LaneOffer(ticket, RequestBytesMax, () => _offers.Remove(ticket));
+        return _offers[ticket] = new FastPathOffer(ticket, RequestBytesMax, () => _offers.Remove(ticket));
     }
 
     /// <summary>A client shows its ticket; null: it is of no use any more.</summary>
     public MemoryLane? Take(ByteString ticket)
     {
         var lane = new MemoryLane(ports);
-        return _offers.Remove(new Guid(ticket.Span), out var offer) && offer.Take(lane) ? lane : null;
+        return _offers.Remove(new Guid(ticket.Span), out var offer) && offer.TryAccept(lane) ? lane : null;
     }
 }
 
@@ -81,11 +81,11 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
         _changed.Raise();
     }
 
-    int? IClientConnection.Receive(Span<byte> into)
+    int? IClientConnection.Receive(Span<byte> buffer)
     {
         if (_requests.Count == 0) return _isGone || _isClosed ? 0 : null;
-        var count = Math.Min(into.Length, _requests.Count);
-        _requests[..count].CopyTo(into);
+        var count = Math.Min(buffer.Length, _requests.Count);
+        _requests[..count].CopyTo(buffer);
         _requests.RemoveRange(0, count);
         return count;
     }
@@ -103,7 +103,7 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
         }
     }
 
-    void IClientConnection.Await(IRingClient client) => ports.Await(this, client);
+    void IClientConnection.NotifyWhenReadable(IRingClient client) => ports.Await(this, client);
 
     void IDisposable.Dispose()
     {

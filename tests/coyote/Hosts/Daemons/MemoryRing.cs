@@ -32,7 +32,7 @@ internal sealed class MemoryRing(World world)
 }
 
 /// <summary>What one ring thread waits on and sends through.</summary>
-internal sealed class MemoryPorts : IRingPorts
+internal sealed class MemoryPorts : IRingTransport
 {
     private readonly MemoryRing _ring;
     private readonly Queue<(int From, LinkId Link, byte[] Bytes)> _waiting = new();
@@ -54,27 +54,27 @@ internal sealed class MemoryPorts : IRingPorts
     public IReadOnlyList<LinkCounters> Counters { get; } = [];
 
     /// <inheritdoc/>
-    public NodeSet Established => NodeSet.Empty;
+    public NodeSet EstablishedTripwires => NodeSet.Empty;
 
     /// <inheritdoc/>
     public Instant NextDeadline => Instant.Never;
 
     /// <inheritdoc/>
-    public void Open(Instant now, IDatagramReader reader)
+    public void Open(Instant now, IDatagramHandler handler)
     {
     }
 
     /// <inheritdoc/>
-    public bool Wait(int wake, long? nanoseconds)
+    public bool Wait(int wakeDescriptor, long? nanoseconds)
     {
         var thread = Thread ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"node at {Position} has no thread"));
         var until = nanoseconds is { } limit ? _ring.World.Time.GetTimestamp() + limit : long.MaxValue;
-        thread.Wait(() => _waiting.Count > 0 || _closed.Count > 0 || _awaited.Exists(static awaited => awaited.Lane.IsReadable) || _ring.World.Time.GetTimestamp() >= until || IsReadable(wake), () => until);
-        return IsReadable(wake);
+        thread.Wait(() => _waiting.Count > 0 || _closed.Count > 0 || _awaited.Exists(static awaited => awaited.Lane.IsReadable) || _ring.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
+        return IsReadable(wakeDescriptor);
     }
 
     /// <inheritdoc/>
-    public void CallClients()
+    public void DispatchReadableClients()
     {
         List<(MemoryLane Lane, IRingClient Client)> readable = [.. _awaited.Where(static awaited => awaited.Lane.IsReadable)];
         _awaited.RemoveAll(readable.Contains);
@@ -92,23 +92,23 @@ internal sealed class MemoryPorts : IRingPorts
     }
 
     /// <inheritdoc/>
-    public NodeSet Receive(IDatagramReader reader)
+    public NodeSet Receive(IDatagramHandler handler)
     {
-        ReceiveWaiting(reader);
+        ReceivePending(handler);
         return NodeSet.Empty;
     }
 
     /// <inheritdoc/>
-    public void ReceiveWaiting(IDatagramReader reader)
+    public void ReceivePending(IDatagramHandler handler)
     {
         _isDiscarded = false;
         if (_waiting.Count == 0) return;
-        while (!_isDiscarded && _waiting.TryDequeue(out var datagram)) reader.OnDatagram(datagram.Link, datagram.From, datagram.Bytes);
-        reader.OnBatchEnd();
+        while (!_isDiscarded && _waiting.TryDequeue(out var datagram)) handler.OnDatagram(datagram.Link, datagram.From, datagram.Bytes);
+        handler.OnBatchEnd();
     }
 
     /// <inheritdoc/>
-    public NodeSet CollectClosed(Instant now)
+    public NodeSet CollectClosedTripwires(Instant now)
     {
         var closed = _closed;
         _closed = NodeSet.Empty;
@@ -144,7 +144,7 @@ internal sealed class MemoryPorts : IRingPorts
     public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers) => throw new NotSupportedException("the nodes of a world are those of its start");
 
     /// <inheritdoc/>
-    public void OnTick(Instant now, IDatagramReader reader)
+    public void OnTick(Instant now, IDatagramHandler handler)
     {
     }
 
@@ -169,6 +169,6 @@ internal sealed class MemoryPorts : IRingPorts
         _wake.Clear();
         var place = _wake.Add(wake, Libc.PollIn);
         _wake.Wait(0);
-        return _wake.Returned(place) != 0;
+        return _wake.GetReadyEvents(place) != 0;
     }
 }

@@ -34,7 +34,7 @@ internal static class Clients
         await loss;
         foreach (var send in sends) await send;
         await client.DisposeAsync();
-        world.Check(client.GroupsOnTheirWay == 0 && client.GroupBytesUnread == 0, "nothing is left of a client that is disposed");
+        world.Check(client.OutstandingGroupMessages == 0 && client.GroupBytesUnread == 0, "nothing is left of a client that is disposed");
     });
 
     /// <summary>Sends are cancelled while the connection is lost and comes back; another member compares what it sees with what the sender was told.</summary>

@@ -51,12 +51,12 @@ internal static class WakeUps
     public static void Writer(IExploration exploration) => Run(exploration, world =>
     {
         const int Senders = 3;
-        var calls = new WorkCalls(isTaken: false);
+        var calls = new SingleWorkerGate(startsBusy: false);
         int ready = 0, written = 0, writers = 0, gone = 0;
         void Send()
         {
             Interlocked.Increment(ref ready);
-            if (calls.Call()) Write();
+            if (calls.Signal()) Write();
             if (Interlocked.Increment(ref gone) == Senders) world.Check(written == Senders, "nothing is left lying when nobody writes any more");
         }
 
@@ -81,7 +81,7 @@ internal static class WakeUps
     {
         const int Batches = 3;   // after the one that could be read twice, another
         var log = new GroupLog(256 * 1024);
-        var hub = new GroupHub(new NodeId(1), log);
+        var hub = new GroupEventRouter(new NodeId(1), log);
         var reader = new GroupReader(log, new BatchSignal());
         hub.Watch(reader, "g");
         hub.Watch(new GroupReader(log, new BatchSignal()), "other");
@@ -90,9 +90,9 @@ internal static class WakeUps
         {
             for (var batch = 1; batch <= Batches; batch++)
             {
-                hub.Message(Delivery("other", (ulong)batch), [], 0);
-                hub.Message(Delivery("g", (ulong)batch), [], 0);
-                hub.BatchEnd();
+                hub.OnMessage(Delivery("other", (ulong)batch), [], 0);
+                hub.OnMessage(Delivery("g", (ulong)batch), [], 0);
+                hub.OnBatchEnd();
             }
         });
         session = world.StartThread("session", () =>
@@ -102,7 +102,7 @@ internal static class WakeUps
                 var armed = reader.Signal.Arm();
                 reader.Refresh();
                 var before = read;
-                while (reader.Next(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "a reader sees each record once and in order");
+                while (reader.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "a reader sees each record once and in order");
                 if (read == before) session.Await(armed);
             }
         });
@@ -114,7 +114,7 @@ internal static class WakeUps
     {
         const int Batches = 3;
         var log = new GroupLog(256 * 1024);
-        var hub = new GroupHub(new NodeId(1), log);
+        var hub = new GroupEventRouter(new NodeId(1), log);
         var (reader, other) = (new GroupReader(log, new BatchSignal()), new GroupReader(log, new BatchSignal()));
         var watch = hub.Watch(reader, "g");
         hub.Watch(other, "other");
@@ -128,7 +128,7 @@ internal static class WakeUps
             if (position == 0 || resumed is not null) return;
             if (!isKept)   // the cut; to resume is another command
             {
-                world.Check(hub.Keep("g"), "a group that is watched can be kept");
+                world.Check(hub.Retain("g"), "a group that is watched can be kept");
                 hub.Unwatch(watch);
                 isKept = true;
                 return;
@@ -144,11 +144,11 @@ internal static class WakeUps
         {
             for (var batch = 1; batch <= Batches; batch++)
             {
-                hub.Message(Delivery("other", (ulong)batch), [], 0);
+                hub.OnMessage(Delivery("other", (ulong)batch), [], 0);
                 Command();
-                hub.Message(Delivery("g", (ulong)batch), [], 0);
+                hub.OnMessage(Delivery("g", (ulong)batch), [], 0);
                 Command();
-                hub.BatchEnd();
+                hub.OnBatchEnd();
             }
             ring.Wait(() => cutAt > 0, static () => long.MaxValue);
             Command();
@@ -162,7 +162,7 @@ internal static class WakeUps
                 var armed = from.Signal.Arm();
                 from.Refresh();
                 var before = read;
-                if (from.Next(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "each record comes once and in order, from the watch that was cut off or from the one that resumed");
+                if (from.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "each record comes once and in order, from the watch that was cut off or from the one that resumed");
                 if (read == before)
                 {
                     client.Await(armed);
@@ -181,7 +181,7 @@ internal static class WakeUps
     /// <summary>A stream enters and leaves a gate that another thread closes.</summary>
     public static void Gate(IExploration exploration) => Run(exploration, world =>
     {
-        var gate = new StreamGate(2, "tests are run by");
+        var gate = new StreamLimiter(2, "tests are run by");
         var isEmptied = false;
         Fiber closer = null!;   // set below, before it runs
         void Stream()
@@ -218,7 +218,7 @@ internal static class WakeUps
             using var wake = new PollSet(1);
             while (true)
             {
-                mailbox.BeginUrgent();
+                mailbox.AcknowledgeUrgentSignals();
                 while (mailbox.Commands.Reader.TryRead(out _)) commands++;
                 var isLeaving = mailbox.IsLeaving;
                 while (mailbox.Submits.Reader.TryRead(out _)) messages++;
@@ -258,7 +258,7 @@ internal static class WakeUps
         Fiber ring = null!, writing = null!;   // set below, before they run
         var reading = world.StartThread("reading", () =>
         {
-            for (var message = 0; message < Messages; message++) taken.Enqueue(window.TakeAsync(CancellationToken.None).AsTask().Result);   // there is room: complete at once
+            for (var message = 0; message < Messages; message++) taken.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // there is room: complete at once
             window.Complete();
             isComplete = true;
         });
@@ -267,9 +267,9 @@ internal static class WakeUps
             for (ulong answered = 0; answered < Messages; answered++)
             {
                 ring.Wait(() => taken.Count > 0 || isComplete, static () => long.MaxValue);
-                window.Submitted(taken.Dequeue(), new SendResult(GroupStatus.Accepted, answered + 1));
-                table.Delivered(new Delivery(RingId.None, new Seq(answered + 1), 0, new NodeId(1), 1, answered + 1, DeliveryLevel.Agreed, 0), 0);
-                table.BatchEnd();
+                window.OnSubmitResult(taken.Dequeue(), new SendResult(GroupStatus.Accepted, answered + 1));
+                table.OnDelivered(new Delivery(RingId.None, new Seq(answered + 1), 0, new NodeId(1), 1, answered + 1, DeliveryLevel.Agreed, 0), 0);
+                table.OnBatchEnd();
             }
         });
         writing = world.StartThread("writing", () =>
@@ -279,8 +279,8 @@ internal static class WakeUps
             {
                 var armed = signal.Arm();
                 var before = receipts;
-                while (window.TryTake(out var outcome)) world.Check(outcome.Counter == ++receipts, "receipts come once and in the order of sending");
-                window.Release();
+                while (window.TryDequeue(out var outcome)) world.Check(outcome.Counter == ++receipts, "receipts come once and in the order of sending");
+                window.ReleaseDequeued();
                 if (window.HasEnded) break;
                 if (receipts == before) writing.Await(armed);
             }
@@ -305,7 +305,7 @@ internal static class WakeUps
         wake.Clear();
         var place = wake.Add(descriptor, Libc.PollIn);
         wake.Wait(0);
-        return wake.Returned(place) != 0;
+        return wake.GetReadyEvents(place) != 0;
     }
 
     private sealed class Nothing : RingCommand

@@ -4,9 +4,9 @@ namespace Membership.Cli.Tests.Demo;
 
 public class AnswerBookTests
 {
-    private static readonly ServiceStart First = new(1, "7");
-    private static readonly ServiceStart Heir = new(2, "9");
-    private readonly AnswerBook _book = new(TimeProvider.System);
+    private static readonly ServiceInstance First = new(1, "7");
+    private static readonly ServiceInstance Heir = new(2, "9");
+    private readonly AvailabilityTracker _book = new(TimeProvider.System);
 
     [Fact]
     public void An_heir_takes_over_and_the_gap_between_the_two_is_the_silence()
@@ -17,7 +17,7 @@ public class AnswerBookTests
         Answered(500, 501, Heir);
 
         Assert.Equal(Heir, _book.Owner);
-        Assert.Equal(new AnswerCount(2, Lost: 1, Stale: 0, TimeSpan.FromMilliseconds(500)), _book.Count);
+        Assert.Equal(new RequestStatistics(2, Failed: 1, SplitBrainResponses: 0, TimeSpan.FromMilliseconds(500)), _book.Statistics);
     }
 
     [Fact]
@@ -26,7 +26,7 @@ public class AnswerBookTests
         Answered(0, 1, First);
         Answered(13_990, 14_001, null);
 
-        Assert.Equal(new AnswerCount(1, Lost: 1, Stale: 0, TimeSpan.FromSeconds(14)), _book.Count);
+        Assert.Equal(new RequestStatistics(1, Failed: 1, SplitBrainResponses: 0, TimeSpan.FromSeconds(14)), _book.Statistics);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public class AnswerBookTests
         Answered(30, 31, First);
         Answered(40, 41, Heir);
 
-        Assert.Equal((1, Heir), (_book.Count.Stale, _book.Owner));
+        Assert.Equal((1, Heir), (_book.Statistics.SplitBrainResponses, _book.Owner));
     }
 
     [Fact]
@@ -46,23 +46,23 @@ public class AnswerBookTests
     {
         Answered(0, 1, First);
         Answered(10, 11, Heir);
-        Answered(20, 21, First with { Hold = "12" });
+        Answered(20, 21, First with { InstanceId = "12" });
 
-        Assert.Equal((0, 1), (_book.Count.Stale, _book.Owner?.Node));
+        Assert.Equal((0, 1), (_book.Statistics.SplitBrainResponses, _book.Owner?.Node));
     }
 
     [Fact]
     public void The_service_knows_its_node_from_its_keeper_and_says_it()
     {
-        var start = ServiceStart.OfHold("17@/tmp/membership-demo.1.2/n3.state/keeper");
+        var start = ServiceInstance.FromHoldVariable("17@/tmp/membership-demo.1.2/n3.state/keeper");
 
-        Assert.Equal(new ServiceStart(3, "17"), start);
-        Assert.Equal(start, ServiceStart.TryParse(start.Text));
-        Assert.Equal(0, ServiceStart.OfHold(null).Node);
-        Assert.Null(ServiceStart.TryParse("404 Not Found"));
+        Assert.Equal(new ServiceInstance(3, "17"), start);
+        Assert.Equal(start, ServiceInstance.TryParse(start.Text));
+        Assert.Equal(0, ServiceInstance.FromHoldVariable(null).Node);
+        Assert.Null(ServiceInstance.TryParse("404 Not Found"));
     }
 
-    private void Answered(int askedMs, int endedMs, ServiceStart? by) => _book.Add(new Answer(Stamp(askedMs), Stamp(endedMs), by));
+    private void Answered(int askedMs, int endedMs, ServiceInstance? by) => _book.Add(new RequestResult(Stamp(askedMs), Stamp(endedMs), by));
 
     private static long Stamp(int milliseconds) => milliseconds * TimeProvider.System.TimestampFrequency / 1000;
 }

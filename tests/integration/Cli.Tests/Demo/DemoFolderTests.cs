@@ -48,7 +48,7 @@ public class DemoFolderTests
     {
         using var folder = await DemoFolder.CreateAsync(9, Addresses, keep: false);
 
-        Assert.True(System.Text.Encoding.UTF8.GetByteCount(folder.Socket(9)) <= 107);
-        Assert.True(System.Text.Encoding.UTF8.GetByteCount(Path.Combine(folder.Keeper(9), "keeper.sock")) <= 107);
+        Assert.True(System.Text.Encoding.UTF8.GetByteCount(folder.GetSocketPath(9)) <= 107);
+        Assert.True(System.Text.Encoding.UTF8.GetByteCount(Path.Combine(folder.GetKeeperDirectory(9), "keeper.sock")) <= 107);
     }
 }

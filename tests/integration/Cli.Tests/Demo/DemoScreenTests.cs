@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests.Demo;
 
 public class DemoScreenTests
 {
-    private readonly ClusterPicture _picture = new(2, TimeProvider.System);
+    private readonly DemoClusterState _picture = new(2, TimeProvider.System);
 
     [Fact]
     public void The_screen_shows_nodes_views_and_the_proof_of_one_order()
@@ -15,7 +15,7 @@ public class DemoScreenTests
         for (var node = 1; node <= 2; node++)
         {
             _picture.Apply(new DemoEvent.Started(node, 4710 + node));
-            _picture.Apply(new DemoEvent.StreamBegan(node));
+            _picture.Apply(new DemoEvent.StreamOpened(node));
             _picture.Apply(Piece(node, new RingEvent { View = View() }));
             _picture.Apply(Piece(node, new RingEvent { Message = new RingMessage { Seq = 9, Sender = 1, Counter = 5 } }));
         }
@@ -33,11 +33,11 @@ public class DemoScreenTests
     [InlineData(120, 50)]
     public void Title_column_names_all_nodes_and_the_keys_are_in_sight_on_any_terminal(int width, int height)
     {
-        var picture = new ClusterPicture(5, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
+        var picture = new DemoClusterState(5, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         for (var node = 1; node <= 5; node++)
         {
             picture.Apply(new DemoEvent.Started(node, 4710 + node));
-            picture.Apply(new DemoEvent.StreamBegan(node));
+            picture.Apply(new DemoEvent.StreamOpened(node));
             picture.Apply(Piece(node, new RingEvent { View = View() }));
         }
         picture.Apply(new DemoEvent.Resources(2, Table(place: 9, owner: 2)));
@@ -55,7 +55,7 @@ public class DemoScreenTests
     [Fact]
     public void The_screen_shows_the_service_as_the_node_knows_it_that_knows_most()
     {
-        var picture = new ClusterPicture(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
+        var picture = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         picture.Apply(new DemoEvent.Resources(2, Table(place: 9, owner: 2)));
         picture.Apply(new DemoEvent.Resources(1, Table(place: 5, owner: 1))); // it was frozen
 
@@ -70,7 +70,7 @@ public class DemoScreenTests
         _picture.Apply(new DemoEvent.Exited(1, 137, Expected: true));
         _picture.Apply(new DemoEvent.Exited(2, 70, Expected: false));
 
-        Assert.Equal(["n2 ended by itself with exit code 70"], _picture.Surprises);
+        Assert.Equal(["n2 ended by itself with exit code 70"], _picture.UnexpectedExits);
     }
 
     private static DemoEvent.Stream Piece(int node, RingEvent item) => new(node, [item]);

@@ -10,7 +10,7 @@ public class FaultPlanTests
     {
         var plan = FaultPlan.None with { Minority = [4, 5] };
 
-        var cuts = Enumerable.Range(1, 5).SelectMany(node => plan.Of(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
+        var cuts = Enumerable.Range(1, 5).SelectMany(node => plan.GetRulesForNode(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
 
         Assert.Equal(
             [
@@ -26,10 +26,10 @@ public class FaultPlanTests
     {
         var plan = FaultPlan.None with { OneWay = (1, 2) };
 
-        var fault = Assert.Single(plan.Of(1, 5));
+        var fault = Assert.Single(plan.GetRulesForNode(1, 5));
 
         Assert.Equal((2u, Direction.In, 1.0), (fault.Peer, fault.Direction, fault.Loss));
-        Assert.Empty(plan.Of(2, 5));
+        Assert.Empty(plan.GetRulesForNode(2, 5));
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public class FaultPlanTests
     {
         var plan = FaultPlan.None with { Loss = 0.2 };
 
-        var faults = Enumerable.Range(1, 3).Select(node => Assert.Single(plan.Of(node, 3)));
+        var faults = Enumerable.Range(1, 3).Select(node => Assert.Single(plan.GetRulesForNode(node, 3)));
 
         Assert.All(faults, fault => Assert.Equal((0u, Direction.In, 0.2), (fault.Peer, fault.Direction, fault.Loss)));
     }
@@ -50,7 +50,7 @@ public class FaultPlanTests
     [InlineData(9, 4)]
     public void The_smaller_side_of_a_split_has_no_majority(int nodes, int expected)
     {
-        var minority = DemoDriver.Minority(nodes);
+        var minority = DemoDriver.GetMinorityNodes(nodes);
 
         Assert.Equal(expected, minority.Count);
         Assert.True(minority.Count * 2 < nodes);

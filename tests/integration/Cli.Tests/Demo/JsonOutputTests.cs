@@ -9,7 +9,7 @@ public class JsonOutputTests
     [Fact]
     public void A_step_of_a_script_has_its_figures_as_numbers_beside_its_sentence()
     {
-        var step = new DemoEvent.StepEnded("kill the owner's daemon", null, new AnswerCount(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
+        var step = new DemoEvent.StepEnded("kill the owner's daemon", null, new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
 
         var json = Write(step);
 
@@ -29,7 +29,7 @@ public class JsonOutputTests
     {
         using var written = new StringWriter();
         using var output = new JsonOutput(written);
-        output.Line(TimeSpan.FromSeconds(2), new ClusterPicture(1, TimeProvider.System).Apply(about)!, about);   // each of these events is worth a line
+        output.WriteEvent(TimeSpan.FromSeconds(2), new DemoClusterState(1, TimeProvider.System).Apply(about)!, about);   // each of these events is worth a line
         return JsonDocument.Parse(written.ToString()).RootElement;
     }
 

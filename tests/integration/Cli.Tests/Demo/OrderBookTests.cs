@@ -4,7 +4,7 @@ namespace Membership.Cli.Tests.Demo;
 
 public class OrderBookTests
 {
-    private readonly OrderBook _book = new();
+    private readonly DeliveryOrderVerifier _book = new();
 
     [Fact]
     public void Two_nodes_that_deliver_the_same_have_one_hash()
@@ -14,9 +14,9 @@ public class OrderBookTests
         Deliver(1, 1, 2, 3);
         Deliver(2, 1, 2, 3);
 
-        var component = Assert.Single(_book.Components());
+        var component = Assert.Single(_book.GetPartitions());
         Assert.Equal([1, 2], component.Nodes);
-        Assert.Equal(3, component.Common);
+        Assert.Equal(3, component.CommonMessages);
         Assert.Equal(3, _book.Confirmed);
         Assert.Empty(_book.Differences);
     }
@@ -28,12 +28,12 @@ public class OrderBookTests
 
         Deliver(1, 1, 2, 3);
         Deliver(2, 1);
-        var behind = Assert.Single(_book.Components());
+        var behind = Assert.Single(_book.GetPartitions());
         Deliver(2, 2, 3);
-        var level = Assert.Single(_book.Components());
+        var level = Assert.Single(_book.GetPartitions());
 
-        Assert.Equal(1, behind.Common);
-        Assert.Equal(3, level.Common);
+        Assert.Equal(1, behind.CommonMessages);
+        Assert.Equal(3, level.CommonMessages);
         Assert.NotEqual(behind.Hash, level.Hash);
     }
 
@@ -42,10 +42,10 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
 
-        _book.Deliver(1, new Delivered(1, 0, Sender: 1, Counter: 8, Payload: 0));
-        _book.Deliver(1, new Delivered(2, 0, Sender: 2, Counter: 9, Payload: 0));
-        _book.Deliver(2, new Delivered(1, 0, Sender: 2, Counter: 9, Payload: 0));
-        _book.Deliver(2, new Delivered(2, 0, Sender: 1, Counter: 8, Payload: 0));
+        _book.RecordDelivery(1, new Delivered(1, 0, Sender: 1, Counter: 8, Payload: 0));
+        _book.RecordDelivery(1, new Delivered(2, 0, Sender: 2, Counter: 9, Payload: 0));
+        _book.RecordDelivery(2, new Delivered(1, 0, Sender: 2, Counter: 9, Payload: 0));
+        _book.RecordDelivery(2, new Delivered(2, 0, Sender: 1, Counter: 8, Payload: 0));
 
         Assert.Equal(2, _book.DifferenceCount);
         Assert.Contains("n2 delivered", _book.Differences[0], StringComparison.Ordinal);
@@ -56,8 +56,8 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
 
-        _book.Deliver(1, Message(1) with { Payload = 7 });
-        _book.Deliver(2, Message(1) with { Payload = 8 });
+        _book.RecordDelivery(1, Message(1) with { Payload = 7 });
+        _book.RecordDelivery(2, Message(1) with { Payload = 8 });
 
         Assert.Single(_book.Differences);
     }
@@ -84,9 +84,9 @@ public class OrderBookTests
         Deliver([1, 2], 1, 2, 3);
         Deliver([3, 4], 1);
 
-        var components = _book.Components();
+        var components = _book.GetPartitions();
         Assert.Equal(["1.2", "3.2"], components.Select(component => component.View));
-        Assert.Equal([3, 1], components.Select(component => component.Common));
+        Assert.Equal([3, 1], components.Select(component => component.CommonMessages));
         Assert.Empty(_book.Differences);
     }
 
@@ -120,14 +120,14 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
         Deliver([1, 2], 1, 2, 3);
-        _book.Begin(3);
+        _book.StartTracking(3);
         _book.EnterView(3, "1.1");
 
         Deliver(3, 2, 3);
         Deliver([1, 2, 3], 4);
 
-        var component = Assert.Single(_book.Components());
-        Assert.Equal((3, 4L), (component.Placed, component.Common));
+        var component = Assert.Single(_book.GetPartitions());
+        Assert.Equal((3, 4L), (component.LocatedNodes, component.CommonMessages));
         Assert.Empty(_book.Differences);
     }
 
@@ -136,16 +136,16 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
         Deliver([1, 2], 1);
-        _book.Begin(3);
+        _book.StartTracking(3);
         _book.EnterView(3, "1.1");
 
         Deliver(3, 3, 4);
-        var waiting = Assert.Single(_book.Components());
+        var waiting = Assert.Single(_book.GetPartitions());
         Deliver([1, 2], 2, 3, 4);
-        var placed = Assert.Single(_book.Components());
+        var placed = Assert.Single(_book.GetPartitions());
 
-        Assert.Equal((2, 1L), (waiting.Placed, waiting.Common));
-        Assert.Equal((3, 4L), (placed.Placed, placed.Common));
+        Assert.Equal((2, 1L), (waiting.LocatedNodes, waiting.CommonMessages));
+        Assert.Equal((3, 4L), (placed.LocatedNodes, placed.CommonMessages));
         Assert.Empty(_book.Differences);
     }
 
@@ -154,7 +154,7 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
         Deliver([1, 2], 1, 2, 4);
-        _book.Begin(3);
+        _book.StartTracking(3);
         _book.EnterView(3, "1.1");
 
         Deliver(3, 3);
@@ -169,12 +169,12 @@ public class OrderBookTests
         Deliver([1, 2, 3], 1);
         Deliver(3, 2); // delivered by nobody else before it died
 
-        _book.End(3);
+        _book.StopTracking(3);
         Enter("t:1.2/1.1", 1, 2);
         Enter("1.2", 1, 2);
         Deliver([1, 2], 1, 2);
 
-        Assert.Equal([1, 2], Assert.Single(_book.Components()).Nodes);
+        Assert.Equal([1, 2], Assert.Single(_book.GetPartitions()).Nodes);
         Assert.Empty(_book.Differences);
     }
 
@@ -183,11 +183,11 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2);
 
-        for (var seq = 1; seq <= (2 * OrderLedger.EntriesMax) + 10; seq++) Deliver(1, seq);
-        Deliver(2, 1, 2, (2 * OrderLedger.EntriesMax) + 5);
+        for (var seq = 1; seq <= (2 * ViewDeliveryLog.EntriesMax) + 10; seq++) Deliver(1, seq);
+        Deliver(2, 1, 2, (2 * ViewDeliveryLog.EntriesMax) + 5);
 
         Assert.Empty(_book.Differences);
-        Assert.Equal(2, Assert.Single(_book.Components()).Placed);
+        Assert.Equal(2, Assert.Single(_book.GetPartitions()).LocatedNodes);
     }
 
     private void Enter(string view, params int[] nodes)
@@ -197,7 +197,7 @@ public class OrderBookTests
             if (!_begun.Contains(node))
             {
                 // a first view of its own, so that the one under test is entered from its start
-                _book.Begin(node);
+                _book.StartTracking(node);
                 _book.EnterView(node, $"{node}.0");
                 _begun.Add(node);
             }
@@ -214,7 +214,7 @@ public class OrderBookTests
     {
         foreach (var node in nodes)
         {
-            foreach (var seq in seqs) _book.Deliver(node, Message(seq));
+            foreach (var seq in seqs) _book.RecordDelivery(node, Message(seq));
         }
     }
 

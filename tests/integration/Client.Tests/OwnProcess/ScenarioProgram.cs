@@ -32,11 +32,11 @@ internal static class ScenarioProgram
         isBlocking.Wait();
         for (var write = 0; write < 20_000; write++) held.Write(new byte[HeldLock.ValueBytesMax]);
 
-        var (renewals, left) = (0, held.Left);
+        var (renewals, left) = (0, held.RemainingLease);
         while (renewals < Renewals && held.IsHeld)
         {
             Thread.Sleep(1);
-            var now = held.Left;
+            var now = held.RemainingLease;
             if (now > left) renewals++;
             left = now;
         }

@@ -62,7 +62,7 @@ public sealed class AccessControlTests
             var call = invoker.AsyncDuplexStreamingCall(new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null, new CallOptions(cancellationToken: limit.Token));
             await call.RequestStream.CompleteAsync();
             var status = await StatusOf(call);
-            if (rank >= (int)method.Needed) Assert.NotEqual(StatusCode.PermissionDenied, status);
+            if (rank >= (int)method.RequiredRole) Assert.NotEqual(StatusCode.PermissionDenied, status);
             else Assert.True(status is StatusCode.PermissionDenied or StatusCode.Unimplemented, $"{method.Name}: {status}");
         }
     }
@@ -116,7 +116,7 @@ public sealed class AccessControlTests
         Assert.True(await losing.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await keeping.ResponseStream.MoveNext(CancellationToken.None));
 
-        server.Control.Replace(server.Book("read=cert:keeper"));
+        server.Control.ReplaceRoles(server.Book("read=cert:keeper"));
 
         var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.Patience));
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);

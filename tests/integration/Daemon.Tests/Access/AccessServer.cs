@@ -64,11 +64,11 @@ internal sealed class AccessServer : IAsyncDisposable
         var server = new AccessServer(roles);
         server.Listener = new TlsListener(new IPEndPoint(within is null ? IPAddress.Loopback : IPAddress.Any, 0), TlsCredentials.Load(server.ServerFiles))
         {
-            Refused = server.Audit.ConnectionRefused,
+            Refused = server.Audit.LogRejectedConnection,
             Limits = limits ?? new ConnectionLimits(),
             Within = within,
         };
-        var settings = new GrpcServerSettings { SocketPath = server.Socket, Tls = server.Listener, Options = server.Control.Guard(new GrpcServerOptions()) };
+        var settings = new GrpcServerSettings { SocketPath = server.Socket, Tls = server.Listener, Options = server.Control.WithAuthorization(new GrpcServerOptions()) };
         server._server = await GrpcServer.StartAsync(
             settings with { LoggerFactory = DefectLog.Create(server.Errors) },
             map =>
@@ -83,7 +83,7 @@ internal sealed class AccessServer : IAsyncDisposable
         return server;
     }
 
-    public RoleBook Book(params string[] roles) => new(
+    public RoleAssignments Book(params string[] roles) => new(
         roles.Select((text, index) => RoleGrant.Parse(Enum.Parse<Role>(text.Split('=', 2)[0], ignoreCase: true), text.Split('=', 2)[1], $"api.roles[{index}]")!),
         LocalAccounts.Read(), UnixPeer.OwnUserId);
 

@@ -119,7 +119,7 @@ public sealed class CallLogTests
                 },
                 LoggerFactory = LoggerFactory.Create(logging =>
                 {
-                    LogSetup.Filter(logging, LogLevel.Information);
+                    LogSetup.AddFilters(logging, LogLevel.Information);
                     logging.AddProvider(host.Log);
                 }),
             };

@@ -62,7 +62,7 @@ public sealed class MethodTableTests
     {
         var method = MethodTable.Read().Find(name);
 
-        Assert.Equal((needed, mutates), (method?.Needed, method?.Mutates));
+        Assert.Equal((needed, mutates), (method?.RequiredRole, method?.Mutates));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class MethodTableTests
         };
         var services = FileDescriptor.BuildFromByteStrings([file.ToByteString()])[0].Services;
 
-        var table = MethodTable.Of(services);
+        var table = MethodTable.Create(services);
 
         Assert.Null(table.Find("careless.S/Run"));
         Assert.Null(table.Find("careless.S/Other"));

@@ -18,11 +18,11 @@ public sealed class RoleBookTests
     {
         var book = Book();
 
-        Assert.Equal(Role.Admin, book.Decide(Process(0)).Role);
-        Assert.Equal(Role.Admin, book.Decide(Process(Daemon)).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(Process(1000)).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(new Caller.Certificate(["a"])).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(new Caller.Stranger()).Role);
+        Assert.Equal(Role.Admin, book.ResolveRole(Process(0)).Role);
+        Assert.Equal(Role.Admin, book.ResolveRole(Process(Daemon)).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(Process(1000)).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(new Caller.Certificate(["a"])).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(new Caller.Anonymous()).Role);
     }
 
     [Fact]
@@ -30,12 +30,12 @@ public sealed class RoleBookTests
     {
         var book = Book((Role.App, "user:alice"), (Role.Read, "user:1001"), (Role.Operate, "group:ops"), (Role.Admin, "group:51"));
 
-        Assert.Equal(Role.App, book.Decide(Process(1000)).Role);
-        Assert.Equal("api.roles[0] names user:alice", book.Decide(Process(1000)).Because);
-        Assert.Equal(Role.Read, book.Decide(Process(1001)).Role);
-        Assert.Equal(Role.Operate, book.Decide(Process(1002, 50)).Role);
-        Assert.Equal(Role.Operate, book.Decide(Process(1002, 1002, 7, 50)).Role);
-        Assert.Equal(Role.Admin, book.Decide(Process(1002, 1002, 50, 51)).Role);
+        Assert.Equal(Role.App, book.ResolveRole(Process(1000)).Role);
+        Assert.Equal("api.roles[0] names user:alice", book.ResolveRole(Process(1000)).Reason);
+        Assert.Equal(Role.Read, book.ResolveRole(Process(1001)).Role);
+        Assert.Equal(Role.Operate, book.ResolveRole(Process(1002, 50)).Role);
+        Assert.Equal(Role.Operate, book.ResolveRole(Process(1002, 1002, 7, 50)).Role);
+        Assert.Equal(Role.Admin, book.ResolveRole(Process(1002, 1002, 50, 51)).Role);
     }
 
     [Fact]
@@ -43,10 +43,10 @@ public sealed class RoleBookTests
     {
         var book = Book((Role.Admin, "user:alice"), (Role.Operate, "cert:bob"), (Role.Read, "others"));
 
-        Assert.Equal(Role.Unspecified, book.Decide(new Caller.Certificate(["alice"])).Role);
-        Assert.Equal(Role.Read, book.Decide(Process(1001)).Role);
-        Assert.Equal(Role.Operate, book.Decide(new Caller.Certificate(["x", "BOB"])).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(new Caller.Certificate([])).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(new Caller.Certificate(["alice"])).Role);
+        Assert.Equal(Role.Read, book.ResolveRole(Process(1001)).Role);
+        Assert.Equal(Role.Operate, book.ResolveRole(new Caller.Certificate(["x", "BOB"])).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(new Caller.Certificate([])).Role);
     }
 
     [Fact]
@@ -54,9 +54,9 @@ public sealed class RoleBookTests
     {
         var book = Book((Role.Read, "cert:*"));
 
-        Assert.Equal(Role.Read, book.Decide(new Caller.Certificate(["whoever"])).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(Process(1000)).Role);
-        Assert.False(book.AdmitsOthers);
+        Assert.Equal(Role.Read, book.ResolveRole(new Caller.Certificate(["whoever"])).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(Process(1000)).Role);
+        Assert.False(book.AllowsOtherUsers);
     }
 
     [Fact]
@@ -64,9 +64,9 @@ public sealed class RoleBookTests
     {
         var book = Book((Role.Admin, "user:carol"), (Role.Admin, "group:nobodies"), (Role.Admin, "user:bad"), (Role.Read, "user:dup"));
 
-        Assert.Equal(["user:carol", "group:nobodies", "user:bad"], book.Unknown.Select(grant => grant.Text));
-        Assert.Equal(Role.Read, book.Decide(Process(7)).Role);
-        Assert.Equal(Role.Unspecified, book.Decide(Process(8)).Role);
+        Assert.Equal(["user:carol", "group:nobodies", "user:bad"], book.UnresolvedGrants.Select(grant => grant.Text));
+        Assert.Equal(Role.Read, book.ResolveRole(Process(7)).Role);
+        Assert.Equal(Role.Unspecified, book.ResolveRole(Process(8)).Role);
     }
 
     /// <summary>All sets of up to three grants out of eight, for all callers, against the rule in one line: the highest role of the grants that match.</summary>
@@ -85,7 +85,7 @@ public sealed class RoleBookTests
             (Process(1001, 1001, 51), ["others", "user:1001", "group:dev"]),
             (new Caller.Certificate(["a.example"]), ["cert:*", "cert:a.example"]),
             (new Caller.Certificate(["spiffe://x/b", "a.example"]), ["cert:*", "cert:a.example", "cert:spiffe://x/b"]),
-            (new Caller.Stranger(), []),
+            (new Caller.Anonymous(), []),
         ];
         for (var set = 0; set < 1 << all.Length; set++)
         {
@@ -94,12 +94,12 @@ public sealed class RoleBookTests
             foreach (var (caller, matches) in callers)
             {
                 var expected = chosen.Where(each => matches.Contains(each.Text)).Select(each => each.Role).DefaultIfEmpty(Role.Unspecified).Max();
-                Assert.Equal(expected, book.Decide(caller).Role);
+                Assert.Equal(expected, book.ResolveRole(caller).Role);
             }
         }
     }
 
-    private static RoleBook Book(params (Role Role, string Text)[] grants) =>
+    private static RoleAssignments Book(params (Role Role, string Text)[] grants) =>
         new(grants.Select((each, index) => RoleGrant.Parse(each.Role, each.Text, $"api.roles[{index}]")!), Accounts, Daemon);
 
     private static Caller.Process Process(uint user, uint? group = null, params uint[] groups) => new(new UnixPeer(77, user, group ?? user), groups);

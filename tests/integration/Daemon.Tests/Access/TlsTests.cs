@@ -212,7 +212,7 @@ public sealed class TlsTests
     [InlineData("0.0.0.0:7801", "0.0.0.0:7801", null)]
     public void A_network_in_which_the_machine_has_no_address_yet_is_awaited(string tcp, string at, string? awaited)
     {
-        var place = TcpPlace.Resolve(tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
+        var place = TcpListenAddress.Resolve(tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
 
         Assert.Equal((at, awaited), (place.At.ToString(), place.Awaited?.ToString()));
     }

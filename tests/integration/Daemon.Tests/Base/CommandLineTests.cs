@@ -61,13 +61,13 @@ public sealed class CommandLineTests
         listener.ReceiveTimeout = 10_000;
         var manager = new ServiceManager(isAbstract ? "@" + name : name, "10000000", null, (state, why) => Assert.Fail($"{state}: {why}"));
 
-        manager.Ready("good");
-        manager.Stopping();
+        manager.NotifyReady("good");
+        manager.NotifyStopping();
 
         var buffer = new byte[200];
         Assert.Equal("READY=1\nSTATUS=good", Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer)));
         Assert.StartsWith("STOPPING=1", Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer)), StringComparison.Ordinal);
-        Assert.Equal(TimeSpan.FromSeconds(5), manager.WatchdogPace);
+        Assert.Equal(TimeSpan.FromSeconds(5), manager.WatchdogInterval);
         File.Delete(name);
     }
 
@@ -95,13 +95,13 @@ public sealed class CommandLineTests
         listener.Bind(new UnixDomainSocketEndPoint(name));
         List<string> unsent = [];
         var manager = new ServiceManager("@" + name[1..], "10000000", null, (state, _) => unsent.Add(state));
-        while (unsent.Count == 0) manager.Alive();
+        while (unsent.Count == 0) manager.NotifyAlive();
 
-        manager.Ready("good");
+        manager.NotifyReady("good");
         var buffer = new byte[200];
         listener.Receive(buffer);
-        manager.Alive();
-        manager.Alive();
+        manager.NotifyAlive();
+        manager.NotifyAlive();
 
         Assert.Equal("READY=1 STATUS=good", unsent[1]);
         string heard;
@@ -112,8 +112,8 @@ public sealed class CommandLineTests
 
     [Fact]
     public void A_watchdog_for_another_process_is_not_fed() =>
-        Assert.Null(new ServiceManager("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogPace);
+        Assert.Null(new ServiceManager("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogInterval);
 
     [Fact]
-    public void Without_a_service_manager_nothing_is_sent() => new ServiceManager(null, "1000", null, (_, _) => Assert.Fail("sent")).Ready("x");
+    public void Without_a_service_manager_nothing_is_sent() => new ServiceManager(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
 }

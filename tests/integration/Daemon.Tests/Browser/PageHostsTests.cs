@@ -47,13 +47,13 @@ public sealed class PageHostsTests
     [InlineData("*.example.com")]
     [InlineData("")]
     public void A_page_host_that_could_never_match_is_a_configuration_error(string host) =>
-        Assert.Equal("api.page_hosts[0]", Assert.Single(Read(host).Mistakes).Path);
+        Assert.Equal("api.page_hosts[0]", Assert.Single(Read(host).Errors).Path);
 
-    private static PageHosts Hosts(Func<string, Task<string>> resolve)
+    private static HostHeaderAllowList Hosts(Func<string, Task<string>> resolve)
     {
         var configuration = Read("cluster.example.com").Configuration;
         Assert.NotNull(configuration);
-        return new PageHosts(new CurrentConfiguration(configuration), "server7", resolve, TimeProvider.System);
+        return new HostHeaderAllowList(new CurrentConfiguration(configuration), "server7", resolve, TimeProvider.System);
     }
 
     private static ConfigurationResult Read(string host) => ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($$"""

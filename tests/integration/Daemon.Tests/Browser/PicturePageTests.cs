@@ -111,7 +111,7 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
         List<HttpResponseMessage> open = [];
         try
         {
-            for (var reader = 0; reader <= PicturePage.ReadersMax; reader++) open.Add(await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
+            for (var reader = 0; reader <= WebPageHandler.ReadersMax; reader++) open.Add(await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
 
             Assert.Equal([HttpStatusCode.ServiceUnavailable], open.Select(static answer => answer.StatusCode).Where(static status => status != HttpStatusCode.OK));
             Assert.Equal(HttpStatusCode.OK, (await _node.GetAsync("livez")).Status);
@@ -138,9 +138,9 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
     private void Show(bool showsReasons)
     {
         var current = _node.Identity.Configuration;
-        var here = new NodeHere(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new ProtoQuorum(current, new ProtoViews(current)), _node.Counters, _node.Path("state"), NullLogger.Instance);
-        var json = new PictureJson(showsReasons);
-        _node.Telemetry!.Show(new PicturePage(new PictureSource(here, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode()), new WhatIfApi(here, _node.Resources), new ChronicleAbility(here.Id, current, new ChronicleFile(_node.Path("state"), static () => { }), TimeProvider.System), json, current, _stops.Token).AnswerAsync);   // set by StartAsync
+        var here = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new ProtoQuorum(current, new ProtoViews(current)), _node.Counters, _node.Path("state"), NullLogger.Instance);
+        var json = new PageSerializer(showsReasons);
+        _node.Telemetry!.SetFallbackHandler(new WebPageHandler(new PageSnapshotSource(here, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode()), new WhatIfApi(here, _node.Resources), new HistoryAbility(here.Id, current, new HistoryFile(_node.Path("state"), static () => { }), TimeProvider.System), json, current, _stops.Token).TryHandleAsync);   // set by StartAsync
     }
 
     private static async Task<JsonElement> NextAsync(StreamReader live, string kind)

@@ -27,7 +27,7 @@ public sealed class RedactionTests
     {
         var problem = new Problem { Id = $"{kind}:n1", About = "n1", Text = Secret, Next = Secret, Command = Secret, On = Secret };
 
-        AssertShownOnlyWithReasons(json => json.Of(new GetStatusResponse { Problems = { problem } }, new ResourceTable(), null));
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse { Problems = { problem } }, new ResourceTable(), null));
     }
 
     [Fact]
@@ -36,8 +36,8 @@ public sealed class RedactionTests
         var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "db", Reason = Secret } } };
         var quorum = new V1.Quorum { Witness = new WitnessState { Reason = Secret } };
 
-        AssertShownOnlyWithReasons(json => json.Of(new GetStatusResponse(), resources, null));
-        AssertShownOnlyWithReasons(json => json.Of(new GetStatusResponse(), new ResourceTable(), quorum));
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), resources, null));
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), new ResourceTable(), quorum));
     }
 
     [Theory]
@@ -51,14 +51,14 @@ public sealed class RedactionTests
     {
         var happened = new HistoryEvent { Kind = kind, Text = text, Reason = reason, About = { "db" } };
 
-        AssertShownOnlyWithReasons(json => json.Of(new GetHistoryResponse { Events = { happened } }));
+        AssertShownOnlyWithReasons(json => json.SerializeHistory(new GetHistoryResponse { Events = { happened } }));
     }
 
     [Fact]
     public void A_what_if_answer_has_neither_notes_nor_reasons()
     {
-        AssertShownOnlyWithReasons(static json => json.Of(new SimulateResponse { Notes = { Secret } }));
-        AssertShownOnlyWithReasons(static json => json.Of(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
+        AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Notes = { Secret } }));
+        AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
     }
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class RedactionTests
     {
         await using var node = await OneNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
         var down = new Problem { Id = "resource-down:db", About = "db", Text = Secret, ToldBy = { 1 } };
-        node.Source.Judge = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
+        node.Source.ProblemProvider = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
         node.Page.DefaultRequestHeaders.Host = host;
 
         var (status, text) = await node.GetAsync("healthz?verbose");
@@ -85,7 +85,7 @@ public sealed class RedactionTests
     public async Task Metrics_and_probes_quote_no_problem_and_work_under_any_host_name()
     {
         await using var node = await OneNode.StartAsync("api: { page_shows: reasons }\n");
-        node.Source.Judge = static _ => Task.FromResult<IReadOnlyList<Problem>>(
+        node.Source.ProblemProvider = static _ => Task.FromResult<IReadOnlyList<Problem>>(
             [.. ProblemKind.All.Select(static kind => new Problem { Id = $"{kind.Name}:n1", About = "n1", Text = Secret })]);
         node.Page.DefaultRequestHeaders.Host = "scraper.example";
 
@@ -98,9 +98,9 @@ public sealed class RedactionTests
         }
     }
 
-    private static void AssertShownOnlyWithReasons(Func<PictureJson, string> write)
+    private static void AssertShownOnlyWithReasons(Func<PageSerializer, string> write)
     {
-        Assert.Contains(Secret, write(new PictureJson(showsReasons: true)), StringComparison.Ordinal);
-        Assert.DoesNotContain("hunter2", write(new PictureJson(showsReasons: false)), StringComparison.Ordinal);
+        Assert.Contains(Secret, write(new PageSerializer(showsReasons: true)), StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", write(new PageSerializer(showsReasons: false)), StringComparison.Ordinal);
     }
 }

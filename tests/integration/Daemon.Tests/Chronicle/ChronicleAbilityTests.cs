@@ -21,9 +21,9 @@ public sealed class ChronicleAbilityTests : IDisposable
         var chronicle = Open();
         await RunAsync(chronicle, async () =>
         {
-            await ((IAbility)chronicle).GiveBackAsync(isSignal: false);
-            chronicle.Add(new RingEvent.OfNode(new NodeFact.LocksFreed(new FreedLocks(new NodeId(2), 1, ["disk"]), default), default));
-            chronicle.Said("uid 0", "/membership.v1.AdminService/Leave", "{ }", "done");
+            await ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: false);
+            chronicle.Add(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(2), 1, ["disk"]), default), default));
+            chronicle.RecordCommand("uid 0", "/membership.v1.AdminService/Leave", "{ }", "done");
         });
 
         var history = Read();
@@ -36,7 +36,7 @@ public sealed class ChronicleAbilityTests : IDisposable
     public async Task Only_a_daemon_that_was_not_stopped_has_ended_without_a_word()
     {
         var chronicle = Open();
-        await RunAsync(chronicle, () => ((IAbility)chronicle).GiveBackAsync(isSignal: true));
+        await RunAsync(chronicle, () => ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: true));
         await RunAsync(Open(), static () => Task.CompletedTask);
         await RunAsync(Open(), static () => Task.CompletedTask);
 
@@ -45,7 +45,7 @@ public sealed class ChronicleAbilityTests : IDisposable
         Assert.Equal([false, false, true], starts);
     }
 
-    private static async Task RunAsync(IAbility chronicle, Func<Task> work)
+    private static async Task RunAsync(IDaemonModule chronicle, Func<Task> work)
     {
         using var ends = new CancellationTokenSource();
         var running = Task.WhenAll(chronicle.Start(ends.Token).ToList());
@@ -54,11 +54,11 @@ public sealed class ChronicleAbilityTests : IDisposable
         await running;
     }
 
-    private IReadOnlyList<Happening> Read() => new ChronicleFile(_directory.FullName, static () => { }).Read();
+    private IReadOnlyList<HistoryEntry> Read() => new HistoryFile(_directory.FullName, static () => { }).Read();
 
-    private ChronicleAbility Open()
+    private HistoryAbility Open()
     {
         var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // without a mistake
-        return new ChronicleAbility(new NodeId(1), new CurrentConfiguration(configuration), new ChronicleFile(_directory.FullName, static () => { }), TimeProvider.System);
+        return new HistoryAbility(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
     }
 }

@@ -8,14 +8,14 @@ public sealed class ChronicleFileTests : IDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
     private int _failures;
 
-    private string Newer => Path.Combine(_directory.FullName, ChronicleFile.Name);
+    private string Newer => Path.Combine(_directory.FullName, HistoryFile.Name);
 
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
     public void The_next_daemon_reads_what_was_written_and_passes_a_broken_line_over()
     {
-        Open().Append([new Happening(DateTimeOffset.UnixEpoch, "view", "n1 is lost", ["n1"]) { Reason = "\"quoted\"\nand more" }]);
+        Open().Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", ["n1"]) { Reason = "\"quoted\"\nand more" }]);
         File.AppendAllText(Newer, "{\"at\":\"2026-");
         Open().Append([]);
 
@@ -30,9 +30,9 @@ public sealed class ChronicleFileTests : IDisposable
     {
         var file = Open();
         var long_ = new string('x', 100_000);
-        for (var number = 0; number < 100; number++) file.Append([new Happening(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {long_}", [])]);
+        for (var number = 0; number < 100; number++) file.Append([new HistoryEntry(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {long_}", [])]);
 
-        Assert.InRange(_directory.GetFiles().Sum(static each => each.Length), 1, 2 * ChronicleFile.BytesMax);
+        Assert.InRange(_directory.GetFiles().Sum(static each => each.Length), 1, 2 * HistoryFile.BytesMax);
         Assert.StartsWith("99 ", file.Read()[^1].Text, StringComparison.Ordinal);
         Assert.False(file.Read()[0].Text.StartsWith("0 ", StringComparison.Ordinal));
     }
@@ -40,10 +40,10 @@ public sealed class ChronicleFileTests : IDisposable
     [Fact]
     public void A_disk_that_takes_nothing_is_told()
     {
-        new ChronicleFile(Path.Combine(_directory.FullName, "none"), () => _failures++).Append([new Happening(DateTimeOffset.UnixEpoch, "view", "n1 is lost", [])]);
+        new HistoryFile(Path.Combine(_directory.FullName, "none"), () => _failures++).Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", [])]);
 
         Assert.Equal(1, _failures);
     }
 
-    private ChronicleFile Open() => new(_directory.FullName, () => _failures++);
+    private HistoryFile Open() => new(_directory.FullName, () => _failures++);
 }

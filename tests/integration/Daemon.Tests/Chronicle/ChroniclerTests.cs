@@ -14,7 +14,7 @@ namespace Membership.Daemon.Tests.Chronicle;
 public sealed class ChroniclerTests
 {
     private static readonly DateTimeOffset Start = new(2026, 12, 21, 3, 12, 0, TimeSpan.Zero);
-    private readonly Chronicler _chronicler;
+    private readonly HistoryEntryBuilder _chronicler;
     private readonly List<string> _lines = [];
     private uint _rings;
 
@@ -22,7 +22,7 @@ public sealed class ChroniclerTests
     {
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
         var configuration = ConfigurationReader.Read("/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;   // without a mistake
-        _chronicler = new Chronicler(new NodeId(2), new CurrentConfiguration(configuration), [new Happening(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
+        _chronicler = new HistoryEntryBuilder(new NodeId(2), new CurrentConfiguration(configuration), [new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class ChroniclerTests
     public void Who_said_goodbye_has_left()
     {
         View(0, 1, 2, 3);
-        Take(5, new RingEvent.OfNode(new NodeFact.Peer(new NodeId(3), default, PeerState.Dead, PeerReason.Left), default));
+        Take(5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerReason.Left), default));
         View(5, 1, 2);
 
         Assert.Equal("n3 left the cluster", _lines[^1]);
@@ -104,7 +104,7 @@ public sealed class ChroniclerTests
     public void What_programs_of_a_lost_node_had_locked_is_named_when_others_may_have_it()
     {
         View(0, 1, 2, 3);
-        Take(1, new RingEvent.OfNode(new NodeFact.LocksFreed(new FreedLocks(new NodeId(1), 12, ["invoices", "mail", "orders"]), new Place(3, 4)), default));
+        Take(1, new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
         Assert.Equal("others may have what programs on n1 had locked: invoices, mail, orders and 9 more", _lines[^1]);
     }
 
@@ -140,18 +140,18 @@ public sealed class ChroniclerTests
         Take(at, new RingEvent.View(new View(ViewId.Regular(ring), [.. members.Select(static id => new ViewMember(new NodeId((ushort)id), 1))], null, [], []), default));
     }
 
-    private void Link(double at, int node, LinkState state) => Take(at, new RingEvent.OfNode(new NodeFact.Link(new NodeId((ushort)node), new LinkId(0), state), default));
+    private void Link(double at, int node, LinkState state) => Take(at, new RingEvent.FromNode(new NodeLogEvent.Link(new NodeId((ushort)node), new LinkId(0), state), default));
 
     private void Resource(double at, ResourceState state, int owner, string reason = "", bool needsOperator = false, (ushort Node, string Reason)? failures = null, string attributes = "{}", string name = "web")
     {
         var where = owner == 0 ? (NodeId?)null : new NodeId((ushort)owner);
         var resource = new ResourceStatus(new ResourceSpec(name, "process", attributes), state, where, where, reason, 1, false, false, null, failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [], null, needsOperator);
-        Note(_chronicler.Take(FailoverState.Unknown with { IsPrimary = true, Place = new Place(1, (ulong)(at * 1000)), Resources = [resource], Section = SpecText.Digest([resource.Spec]) }, Start.AddSeconds(at)));
+        Note(_chronicler.CreateEntries(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, (ulong)(at * 1000)), Resources = [resource], Section = SpecText.Digest([resource.Spec]) }, Start.AddSeconds(at)));
     }
 
-    private void Take(double at, RingEvent happened) => Note(_chronicler.Take(happened, Start.AddSeconds(at)));
+    private void Take(double at, RingEvent happened) => Note(_chronicler.CreateEntries(happened, Start.AddSeconds(at)));
 
-    private void Settle(double at) => Note(_chronicler.Settle(Start.AddSeconds(at)));
+    private void Settle(double at) => Note(_chronicler.CreateSettledLinkEntries(Start.AddSeconds(at)));
 
-    private void Note(IEnumerable<Happening> happenings) => _lines.AddRange(happenings.Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
+    private void Note(IEnumerable<HistoryEntry> happenings) => _lines.AddRange(happenings.Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
 }

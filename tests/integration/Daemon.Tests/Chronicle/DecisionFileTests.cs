@@ -16,7 +16,7 @@ public sealed class DecisionFileTests : IDisposable
     public void A_file_that_comes_to_the_same_decisions_says_so_and_one_that_does_not_names_the_first()
     {
         var log = new DecisionLog { Now = new Instant(5_000_000_000) };
-        var question = new QuorumQuestion(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)] }, QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)], false);
+        var question = new QuorumInput(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)] }, QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)], false);
         log.Count(question, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Write(log);
         Assert.Equal((0, "1 decisions of node 1"), Replay(21));
@@ -39,7 +39,7 @@ public sealed class DecisionFileTests : IDisposable
 
     public void Dispose() => File.Delete(_file);
 
-    private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionFile.Of(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
+    private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
 
     private (int Code, string Said) Replay(int characters)
     {

@@ -52,9 +52,9 @@ public sealed class AgentCheckTests : IDisposable
         var file = ConfigurationReader.Read("m.yaml", System.Text.Encoding.UTF8.GetBytes(Text(agent, "ip: a")), null).Configuration;
         Assert.NotNull(file);
 
-        var answer = (await AgentQuestions.AskAsync(file, TimeSpan.FromSeconds(2)))[agent];
+        var answer = (await AgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
 
-        Assert.Equal((true, "does not answer within 2s"), (answer.IsThere, answer.Problem));
+        Assert.Equal((true, "does not answer within 2s"), (answer.IsInstalled, answer.Problem));
         var id = File.ReadAllText(child).Trim();
         Assert.True(!File.Exists($"/proc/{id}/stat") || File.ReadAllText($"/proc/{id}/stat").Contains(") Z ", StringComparison.Ordinal), "its child still runs");
     }

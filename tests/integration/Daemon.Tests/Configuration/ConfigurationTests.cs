@@ -67,7 +67,7 @@ public sealed class ConfigurationTests
     [InlineData("{ token: 1s, consensus: 1500ms, link_down: 600ms }", "timing.consensus")]
     public void Differences_name_a_profile_only_where_somebody_wrote_one(string timing, string what)
     {
-        var differences = ConfigurationDifferences.Between(Read(""), Read($"timing: {timing}\n"));
+        var differences = ConfigurationDifferences.Compare(Read(""), Read($"timing: {timing}\n"));
 
         Assert.Equal(what, string.Join(' ', differences.Select(static each => each.What).Order(StringComparer.Ordinal)));
 
@@ -117,7 +117,7 @@ public sealed class ConfigurationTests
     {
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Example), "n4");
 
-        var mistake = Assert.Single(result.Mistakes);
+        var mistake = Assert.Single(result.Errors);
         Assert.Equal("m.yaml:6:3: nodes has no node n4, the name of this node, only n1, n3, n2. Add it, or start with --node n1.", mistake.ToString());
     }
 
@@ -126,7 +126,7 @@ public sealed class ConfigurationTests
     {
         var result = ConfigurationReader.Read("m.yaml", new byte[YamlReader.FileBytesMax + 1], null);
 
-        Assert.Contains("above the limit of 1048576", Assert.Single(result.Mistakes).Text, StringComparison.Ordinal);
+        Assert.Contains("above the limit of 1048576", Assert.Single(result.Errors).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class ConfigurationTests
     {
         var result = ConfigurationReader.Read("m.yaml", [.. "cluster: web\nkey_file: "u8, 0xff, (byte)'\n'], null);
 
-        Assert.Equal("m.yaml:2:11: byte 0xff is not UTF-8. Save the file as UTF-8.", Assert.Single(result.Mistakes).ToString());
+        Assert.Equal("m.yaml:2:11: byte 0xff is not UTF-8. Save the file as UTF-8.", Assert.Single(result.Errors).ToString());
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class ConfigurationTests
     {
         var result = Read("a: " + new string('[', 200_000));
 
-        Assert.Contains("nested deeper than 16", Assert.Single(result.Mistakes).Text, StringComparison.Ordinal);
+        Assert.Contains("nested deeper than 16", Assert.Single(result.Errors).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -150,8 +150,8 @@ public sealed class ConfigurationTests
     {
         var result = Read(string.Concat(Enumerable.Range(0, 300).Select(i => $"zz{i}: 1\n")));
 
-        Assert.Equal(MistakeList.Max + 1, result.Mistakes.Count);
-        Assert.Contains("more mistakes are not listed", result.Mistakes[^1].Text, StringComparison.Ordinal);
+        Assert.Equal(ConfigurationErrorList.MaxListed + 1, result.Errors.Count);
+        Assert.Contains("more mistakes are not listed", result.Errors[^1].Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -167,14 +167,14 @@ public sealed class ConfigurationTests
 
             var result = ConfigurationReader.Read("m.yaml", bytes.AsSpan(0, length), "n1");
 
-            Assert.True(result.Configuration is null == result.Mistakes.Count > 0, $"seed 20, run {run}");
+            Assert.True(result.Configuration is null == result.Errors.Count > 0, $"seed 20, run {run}");
         }
     }
 
     [Fact]
     public void Effective_values_name_the_derived_timers()
     {
-        var text = EffectiveConfiguration.Text(Good(Example));
+        var text = EffectiveConfiguration.Format(Good(Example));
 
         Assert.Contains("derived.token_retransmit = 200ms\n", text, StringComparison.Ordinal);
         Assert.Contains("derived.heartbeat_neighbours = 150ms\n", text, StringComparison.Ordinal);
@@ -211,7 +211,7 @@ public sealed class ConfigurationTests
         Assert.Equal(("2001:db8::7", 5403, TimeSpan.FromSeconds(3), "/etc/membership/ca.pem", "/etc/n1.pem"), (witness.Host, witness.Port, witness.Timeout, witness.Tls.Authorities, witness.Tls.Certificate));
         Assert.Equal(["/usr/bin/ping", "-c", "1", "10.0.0.254"], Assert.Single(witness.Heuristics.Commands));
         Assert.Equal([new NodeId(3), new NodeId(1)], witness.TieBreakerNodes);
-        var text = EffectiveConfiguration.Text(configuration);
+        var text = EffectiveConfiguration.Format(configuration);
         Assert.Contains("quorum.expected_votes = 6\n", text, StringComparison.Ordinal);
         Assert.Contains("quorum.votes_needed = 4\n", text, StringComparison.Ordinal);
         Assert.Contains("quorum.witness.address = [2001:db8::7]:5403\n", text, StringComparison.Ordinal);
@@ -260,7 +260,7 @@ public sealed class ConfigurationTests
     private static ClusterConfiguration Good(string text)
     {
         var result = Read(text);
-        Assert.Empty(result.Mistakes.Select(m => m.ToString()));
+        Assert.Empty(result.Errors.Select(m => m.ToString()));
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }
 }

@@ -40,7 +40,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.All(lines, line => Assert.Contains($"Set off_within: {expected} ", line, StringComparison.Ordinal));
         Assert.StartsWith("m.yaml:4:", lines[0], StringComparison.Ordinal);
         var problem = Assert.Single(problems);
-        Assert.Equal(("fence-timeout:n1", $"Set off_within: {expected} for this device."), (problem.Id, problem.Next));
+        Assert.Equal(("fence-timeout:n1", $"Set off_within: {expected} for this device."), (problem.Id, problem.NextStep));
         Assert.StartsWith("A fence device of each of n1, n2 and n3 may take", problem.Text, StringComparison.Ordinal);
         await AssertQuietAsync(3, $"{{ {device}{OffWithin().Replace(more, "")}, off_within: {expected} }}");
     }
@@ -58,7 +58,7 @@ public sealed partial class FenceReviewTests : IDisposable
         var (_, _, problems) = await ReviewAsync(
             3, $"{{ {Agent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
 
-        Assert.StartsWith("Set off_within: 600s, the maximum", Assert.Single(problems).Next, StringComparison.Ordinal);
+        Assert.StartsWith("Set off_within: 600s, the maximum", Assert.Single(problems).NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed partial class FenceReviewTests : IDisposable
 
         var (_, _, problems) = await ReviewAsync(3, $"[[{{ {device}, plug: a@ }}, {{ {device}, plug: b@ }}]]");
 
-        Assert.StartsWith("Set off_within: 80s", Assert.Single(problems).Next, StringComparison.Ordinal);
+        Assert.StartsWith("Set off_within: 80s", Assert.Single(problems).NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal((0, 2), (code, lines.Length));
         Assert.Contains("both nodes could power each other off. Set off_within: 40s ", lines[0], StringComparison.Ordinal);
         Assert.Equal("fence-timeout:n1", Assert.Single(problems).Id);
-        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (Started().Nodes[0].OffWithin, Started().Fencing.Delay));
+        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (Started().Nodes[0].MaxFencingTime, Started().Fencing.Delay));
         await AssertQuietAsync(2, $"{{ {Agent("")}, plug: @, off_within: 10s }}", Pair);
     }
 
@@ -130,7 +130,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Write([one, other, "{ agent: fence_ipmilan, ip: third }"]);
 
         string[] expected = isShared ? ["fence-shared:n1", "fence-shared:n2"] : [];
-        Assert.Equal(expected, Problems(new Dictionary<string, AgentAnswer>()).Select(static problem => problem.Id));
+        Assert.Equal(expected, Problems(new Dictionary<string, AgentQueryResult>()).Select(static problem => problem.Id));
         Assert.Equal([isRefused, isRefused, false], Enumerable.Range(0, 3).Select(node => Ordered(node).Refusal is not null));
     }
 
@@ -151,7 +151,7 @@ public sealed partial class FenceReviewTests : IDisposable
 
         Assert.Equal((0, 3), (code, lines.Length));
         Assert.Equal("fence-after:n1", Assert.Single(problems).Id);
-        Assert.Equal([true, true], Started().PowerPlan(new NodeId(1)).Devices.Select(static target => target.StaysOff));
+        Assert.Equal([true, true], Started().CreateFencingPlan(new NodeId(1)).Devices.Select(static target => target.StaysOff));
     }
 
     [Theory]
@@ -167,7 +167,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
         Assert.Contains($"secret_files: {{ {name}: FILE }}", Assert.Single(lines), StringComparison.Ordinal);
         Assert.Equal("fence-secret:n1", Assert.Single(problems).Id);
-        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Text(Started())}", StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(Started())}", StringComparison.Ordinal);
         Assert.Equal([name], Ordered(0).SecretParameters);
         File.SetUnixFileMode(YamlFile, Private);
         await AssertQuietAsync(1, device);
@@ -200,7 +200,7 @@ public sealed partial class FenceReviewTests : IDisposable
     {
         Write([$"{{ agent: fence_apc, {words} }}"]);
 
-        Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Mistakes).ToString(), StringComparison.Ordinal);
+        Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Errors).ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>Writes an agent that has the parameter plug and these others: NAME=DEFAULT, or NAME!=DEFAULT for a required one.</summary>
@@ -236,7 +236,7 @@ public sealed partial class FenceReviewTests : IDisposable
         using var errors = new StringWriter();
         var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", YamlFile]), TextWriter.Null, errors);
         var lines = errors.ToString().Replace($"{_folder}/", "", StringComparison.Ordinal).Split('\n');
-        var agents = await AgentQuestions.AskAsync(Started(), AgentQuestions.Timeout);
+        var agents = await AgentMetadataQuery.QueryAsync(Started(), AgentMetadataQuery.Timeout);
         return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], Problems(agents));
     }
 
@@ -248,22 +248,22 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
     }
 
-    private Problem[] Problems(IReadOnlyDictionary<string, AgentAnswer> agents) => [.. FenceSetupProblems.Of(new Scene(3).Facts with
+    private Problem[] Problems(IReadOnlyDictionary<string, AgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new Scene(3).Facts with
     {
         Configuration = Started(),
-        Machine = MachineFacts.Well with { Agents = agents, IsFileExposed = FenceReview.IsExposed(YamlFile) },
+        Host = HostFacts.Healthy with { Agents = agents, IsFileExposed = FenceReview.IsReadableByOthers(YamlFile) },
     })];
 
     /// <summary>The file as a start or a reload reads it.</summary>
     private ClusterConfiguration Started()
     {
-        var result = ConfigurationCheck.ReadAgain(YamlFile);
-        Assert.Empty(result.Mistakes);
+        var result = ConfigurationCheck.Reload(YamlFile);
+        Assert.Empty(result.Errors);
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }
 
     /// <summary>The first device of a node, as the keeper gets it.</summary>
-    private PowerDevice Ordered(int node) => KeeperPower.Order(Started().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
+    private FenceDeviceSpec Ordered(int node) => KeeperFencingClient.CreateCommand(Started().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]
     private static partial Regex OffWithin();

@@ -41,7 +41,7 @@ public sealed class FencingTests
     [Fact]
     public void The_plan_of_a_node_has_the_other_machines_and_the_longest_time_they_take()
     {
-        var plan = Good(EveryWord, "fencing: { delay: 1m, for_locks: true }\n").PowerPlan(new NodeId(3));
+        var plan = Good(EveryWord, "fencing: { delay: 1m, for_locks: true }\n").CreateFencingPlan(new NodeId(3));
 
         var target = Assert.Single(plan.Devices);
         Assert.Equal((new NodeId(1), TimeSpan.FromSeconds(25), true), (target.Node, target.OffWithin, target.StaysOff));
@@ -65,9 +65,9 @@ public sealed class FencingTests
         var (plain, local) = (Good(["", "", ""]), Good(EveryWord, "fencing: { delay: 1m }\n"));
 
         Assert.Equal((plain.Digest, plain.RingDigest, plain.ResourcesDigest), (local.Digest, local.RingDigest, local.ResourcesDigest));
-        var agreed = SharedText.Apply(local, ConfigurationDigest.Canonical(plain), out _);
+        var agreed = CanonicalConfigurationParser.Parse(local, ConfigurationDigest.ToCanonicalText(plain), out _);
         Assert.NotNull(agreed);
-        Assert.Equal(local.PowerPlan(new NodeId(2)).Devices, agreed.PowerPlan(new NodeId(2)).Devices);
+        Assert.Equal(local.CreateFencingPlan(new NodeId(2)).Devices, agreed.CreateFencingPlan(new NodeId(2)).Devices);
         Assert.Equal((local.Fencing, local.Nodes[1].Watchdog), (agreed.Fencing, agreed.Nodes[1].Watchdog));
     }
 
@@ -77,8 +77,8 @@ public sealed class FencingTests
         string[] nodes = ["fence: { agent: fence_pve, ip: 10.0.9.1, token_secret: hunter2, secret_file: /s }", "watchdog: { device: /dev/watchdog }", ""];
         var (before, after) = (Good(["", "", ""]), Good(nodes, "fencing: { for_locks: true }\n"));
 
-        var differences = ConfigurationDifferences.Between(before, after).ToDictionary(static each => each.What, static each => each.File);
-        var text = EffectiveConfiguration.Text(after);
+        var differences = ConfigurationDifferences.Compare(before, after).ToDictionary(static each => each.What, static each => each.File);
+        var text = EffectiveConfiguration.Format(after);
         var json = EffectiveConfiguration.Json("m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
 
         Assert.Equal(["fencing.for_locks", "nodes.n1.fence", "nodes.n2.watchdog"], differences.Keys.Order(StringComparer.Ordinal));
@@ -138,7 +138,7 @@ public sealed class FencingTests
     private static ClusterConfiguration Good(string[] nodes, string more = "")
     {
         var result = Read(nodes, more);
-        Assert.Empty(result.Mistakes.Select(static mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(static mistake => mistake.ToString()));
         return result.Configuration!;   // no mistakes, as just seen
     }
 }

@@ -12,7 +12,7 @@ public sealed class KeyFileTests
     [Fact]
     public void Keys_are_read_with_comments_and_blanks_between_them()
     {
-        var mistakes = new MistakeList("web.key");
+        var mistakes = new ConfigurationErrorList("web.key");
 
         var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"), mistakes);
 
@@ -38,13 +38,13 @@ public sealed class KeyFileTests
     [InlineData("1 active cGFzc3dvcmRwYXNzd29yZHBhc3N3b3JkcGFzc3dvcmQ=", "is not random")]
     public void A_wrong_key_file_is_refused_and_its_secrets_are_never_shown(string text, string expected)
     {
-        var mistakes = new MistakeList("web.key");
+        var mistakes = new ConfigurationErrorList("web.key");
         for (var i = 0; i < Secrets.Length; i++) text = text.Replace($"@{i + 1}", Secrets[i], StringComparison.Ordinal);
 
         var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(text), mistakes);
 
         Assert.Empty(keys);
-        var told = Assert.Single(mistakes.Mistakes).ToString();
+        var told = Assert.Single(mistakes.Errors).ToString();
         Assert.Contains(expected, told, StringComparison.Ordinal);
         Assert.All(Secrets, secret => Assert.DoesNotContain(secret[..12], told, StringComparison.Ordinal));
     }
@@ -52,33 +52,33 @@ public sealed class KeyFileTests
     [Fact]
     public void A_byte_order_mark_is_no_part_of_the_first_line()
     {
-        var mistakes = new MistakeList("web.key");
+        var mistakes = new ConfigurationErrorList("web.key");
 
         Assert.Single(KeyFile.Parse("web.key", [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes($"# keys\n1 active {Secrets[0]}\n")], mistakes));
-        Assert.Empty(mistakes.Mistakes);
+        Assert.Empty(mistakes.Errors);
     }
 
     [Fact]
     public void As_many_keys_are_read_as_the_links_can_open()
     {
         static string Lines(int count) => string.Concat(Enumerable.Range(1, count).Select(static id => $"{id} {(id == 1 ? "active" : "accepted")} {Convert.ToBase64String(SHA256.HashData([(byte)id]))}\n"));
-        var (good, wrong) = (new MistakeList("web.key"), new MistakeList("web.key"));
+        var (good, wrong) = (new ConfigurationErrorList("web.key"), new ConfigurationErrorList("web.key"));
 
         Assert.Equal(8, KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(8)), good).Count);
         Assert.Empty(KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(9)), wrong));
 
-        Assert.Equal("web.key: the key file has 9 keys, above 8. Delete the oldest that are accepted.", Assert.Single(wrong.Mistakes).ToString());
+        Assert.Equal("web.key: the key file has 9 keys, above 8. Delete the oldest that are accepted.", Assert.Single(wrong.Errors).ToString());
     }
 
     [Fact]
     public void Mistakes_beyond_the_hundredth_are_counted_and_their_number_is_told()
     {
-        var mistakes = new MistakeList("web.key");
+        var mistakes = new ConfigurationErrorList("web.key");
 
         KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("x\n", 150))), mistakes);
 
-        Assert.Equal(101, mistakes.Mistakes.Count);
-        Assert.StartsWith("50 more mistakes are not listed", mistakes.Mistakes[^1].Text, StringComparison.Ordinal);
+        Assert.Equal(101, mistakes.Errors.Count);
+        Assert.StartsWith("50 more mistakes are not listed", mistakes.Errors[^1].Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -92,30 +92,30 @@ public sealed class KeyFileTests
         var path = Path.Combine(Directory.CreateTempSubdirectory("keys").FullName, "web.key");
         File.WriteAllText(path, $"1 active {Secrets[0]}\n");
         File.SetUnixFileMode(path, (UnixFileMode)Convert.ToInt32(mode, 8));
-        var mistakes = new MistakeList(path);
+        var mistakes = new ConfigurationErrorList(path);
 
         var keys = KeyFile.Read(path, mistakes);
 
         if (expected is null) Assert.Single(keys);
-        else Assert.Contains(expected, Assert.Single(mistakes.Mistakes).Text, StringComparison.Ordinal);
+        else Assert.Contains(expected, Assert.Single(mistakes.Errors).Text, StringComparison.Ordinal);
         Directory.Delete(Path.GetDirectoryName(path)!, true);
     }
 
     [Fact]
     public void A_missing_key_file_is_answered_with_the_command_that_makes_one()
     {
-        var mistakes = new MistakeList("/nowhere/web.key");
+        var mistakes = new ConfigurationErrorList("/nowhere/web.key");
 
         KeyFile.Read("/nowhere/web.key", mistakes);
 
-        Assert.Contains("umask 077", Assert.Single(mistakes.Mistakes).Text, StringComparison.Ordinal);
+        Assert.Contains("umask 077", Assert.Single(mistakes.Errors).Text, StringComparison.Ordinal);
     }
 
     [Fact]
     public void The_owner_of_a_file_is_found()
     {
         var path = Path.GetTempFileName();
-        Assert.Equal(UnixPeer.OwnUserId, FileOwner.OwnerOf(path));
+        Assert.Equal(UnixPeer.OwnUserId, FileOwner.GetOwnerId(path));
         File.Delete(path);
     }
 }

@@ -22,6 +22,6 @@ public sealed class OwnNodeTests
         var yaml = "cluster: web\nkey_file: k\nnodes:\n" + string.Concat(nodes.Split(',').Select(static (name, index) => $"  - {{ name: {name}, id: {index + 1}, links: [\"10.0.0.{index + 1}:5405\"] }}\n"));
         var configuration = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(yaml), self: null).Configuration;
 
-        Assert.Equal(expected, OwnNode.Find(configuration!.Nodes, host, [.. addresses.Select(IPAddress.Parse)])?.Name);
+        Assert.Equal(expected, LocalNodeDetector.Find(configuration!.Nodes, host, [.. addresses.Select(IPAddress.Parse)])?.Name);
     }
 }

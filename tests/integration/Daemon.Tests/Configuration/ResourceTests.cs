@@ -159,7 +159,7 @@ public sealed class ResourceTests
         const string TwoNode = "cluster: web\nkey_file: k\nquorum: { mode: two-node }\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(TwoNode + "resources: [{ name: db, type: process, command: [/usr/bin/db], " + word + " }]\n"), null);
 
-        Assert.Empty(result.Mistakes);
+        Assert.Empty(result.Errors);
         Assert.Equal(word.StartsWith("split", StringComparison.Ordinal), result.Configuration!.Resources[0].ServesBothSides);
     }
 
@@ -187,7 +187,7 @@ public sealed class ResourceTests
         var lines = string.Concat(Enumerable.Range(0, ConfigurationReader.ResourcesMax).Select(i => $"  - {{ name: r{i}, type: process, command: [/bin/a]{(i == 0 ? "" : $", with: r{i - 1}")} }}\n"));
 
         Assert.Equal(ConfigurationReader.ResourcesMax, Good("resources:\n" + lines).Resources.Count);
-        var mistake = Assert.Single(Read("resources:\n" + lines + "  - { name: more, type: process, command: [/bin/a] }\n").Mistakes);
+        var mistake = Assert.Single(Read("resources:\n" + lines + "  - { name: more, type: process, command: [/bin/a] }\n").Errors);
         Assert.Equal("m.yaml:8:3: resources is a list of 501, above 500 resources. Start what belongs together from one resource.", mistake.ToString());
     }
 
@@ -196,7 +196,7 @@ public sealed class ResourceTests
     {
         var result = Read(EveryWord);
 
-        var text = EffectiveConfiguration.Text(result.Configuration!);
+        var text = EffectiveConfiguration.Format(result.Configuration!);
         var json = JsonDocument.Parse(EffectiveConfiguration.Json("m.yaml", result, self: null, effective: true)).RootElement.GetProperty("effective");
 
         Assert.Contains("\nresources = 5\n", text, StringComparison.Ordinal);
@@ -213,7 +213,7 @@ public sealed class ResourceTests
     private static ClusterConfiguration Good(string section)
     {
         var result = Read(section);
-        Assert.Empty(result.Mistakes.Select(mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }
 }

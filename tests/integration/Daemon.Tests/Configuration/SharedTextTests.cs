@@ -33,11 +33,11 @@ public sealed class SharedTextTests
     public void What_a_file_says_to_the_whole_cluster_comes_back_from_its_text(string more, int nodes)
     {
         var there = Good(more, nodes);
-        var text = ConfigurationDigest.Canonical(there);
+        var text = ConfigurationDigest.ToCanonicalText(there);
 
         var here = Applied(Local, text);
 
-        Assert.Equal(text, ConfigurationDigest.Canonical(here));
+        Assert.Equal(text, ConfigurationDigest.ToCanonicalText(here));
         Assert.Equal((there.Digest, there.RingDigest), (here.Digest, here.RingDigest));
         Assert.Equal(there.Timing, here.Timing);
         Assert.Equal(there.Table.All, here.Table.All);
@@ -60,7 +60,7 @@ public sealed class SharedTextTests
             """;
         var configuration = Good("", 2);
 
-        Assert.Equal(Text, ConfigurationDigest.Canonical(configuration));
+        Assert.Equal(Text, ConfigurationDigest.ToCanonicalText(configuration));
         Assert.Equal(0x5f51df293409460aUL, configuration.Digest);
         Assert.Equal(0xd91c40a607d95be3UL, configuration.RingDigest);
     }
@@ -79,12 +79,12 @@ public sealed class SharedTextTests
     {
         var there = Good($"quorum: {{ witness: {{ algorithm: lms, {Witness} }} }}\n", 4);
 
-        var here = Applied(Local, ConfigurationDigest.Canonical(there));
+        var here = Applied(Local, ConfigurationDigest.ToCanonicalText(there));
 
         var options = here.QuorumOptions(new NodeId(1));
         Assert.Equal((WitnessAlgorithm.LastManStanding, 3UL), (options.Witness, options.WitnessVotes));
-        Assert.False(here.Quorum.Witness?.HasClient);
-        Assert.Contains("quorum.witness.key_file = none\n", EffectiveConfiguration.Text(here), StringComparison.Ordinal);
+        Assert.False(here.Quorum.Witness?.HasClientCertificate);
+        Assert.Contains("quorum.witness.key_file = none\n", EffectiveConfiguration.Format(here), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -93,9 +93,9 @@ public sealed class SharedTextTests
         var there = Good($"quorum: {{ witness: {{ algorithm: lms, {Witness} }} }}\n", 4);
         var local = Good("quorum: { witness: { algorithm: ffsplit, address: \"old:1\", ca_file: /own.pem, certificate_file: n.pem, key_file: n.key, heuristics: [/bin/true] } }\n", 2);
 
-        var witness = Applied(local, ConfigurationDigest.Canonical(there)).Quorum.Witness;
+        var witness = Applied(local, ConfigurationDigest.ToCanonicalText(there)).Quorum.Witness;
 
-        Assert.Equal(("2001:db8::7", "/own.pem", 1, true), (witness?.Host, witness?.Tls.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClient));
+        Assert.Equal(("2001:db8::7", "/own.pem", 1, true), (witness?.Host, witness?.Tls.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClientCertificate));
     }
 
     [Theory]
@@ -125,10 +125,10 @@ public sealed class SharedTextTests
     [InlineData("node 2 n2 1", "nodes 2 n2 1", "which this version cannot read")]
     public void A_text_that_makes_no_sense_is_refused_with_a_sentence(string part, string wrong, string expected)
     {
-        var text = ConfigurationDigest.Canonical(Good("", 3));
+        var text = ConfigurationDigest.ToCanonicalText(Good("", 3));
         Assert.Contains(part, text, StringComparison.Ordinal);
 
-        Assert.Null(SharedText.Apply(Local, text.Replace(part, wrong, StringComparison.Ordinal), out var why));
+        Assert.Null(CanonicalConfigurationParser.Parse(Local, text.Replace(part, wrong, StringComparison.Ordinal), out var why));
 
         Assert.Contains(expected, why, StringComparison.Ordinal);
         Assert.DoesNotContain('\u001b', why);
@@ -137,10 +137,10 @@ public sealed class SharedTextTests
     [Fact]
     public void Too_many_nodes_and_too_long_a_text_are_refused()
     {
-        var text = ConfigurationDigest.Canonical(Good("", NodeTable.Max));
+        var text = ConfigurationDigest.ToCanonicalText(Good("", NodeTable.Max));
 
-        Assert.Null(SharedText.Apply(Local, text + "node 65 n65 1 10.0.0.65:5405 [fd00::65]:5405\n", out var tooMany));
-        Assert.Null(SharedText.Apply(Local, new string('\n', SharedText.LengthMax + 1), out var tooLong));
+        Assert.Null(CanonicalConfigurationParser.Parse(Local, text + "node 65 n65 1 10.0.0.65:5405 [fd00::65]:5405\n", out var tooMany));
+        Assert.Null(CanonicalConfigurationParser.Parse(Local, new string('\n', CanonicalConfigurationParser.LengthMax + 1), out var tooLong));
 
         Assert.Contains("nodes is a list of 65, above 64 nodes", tooMany, StringComparison.Ordinal);
         Assert.Contains("above the limit of 131072", tooLong, StringComparison.Ordinal);
@@ -151,15 +151,15 @@ public sealed class SharedTextTests
     {
         const string Hostile = "0123456789 \n,:.[]-+aLn\0\u001b\u202e\ud800";
         var random = new Random(21);
-        var good = ConfigurationDigest.Canonical(Good($"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: [n2], {Witness} }} }}\n", 4));
+        var good = ConfigurationDigest.ToCanonicalText(Good($"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: [n2], {Witness} }} }}\n", 4));
         for (var run = 0; run < 2000; run++)
         {
             var text = new StringBuilder(good, 0, random.Next(2) == 0 ? good.Length : random.Next(good.Length), good.Length);
             for (var change = random.Next(1, 4); change > 0 && text.Length > 0; change--) text[random.Next(text.Length)] = Hostile[random.Next(Hostile.Length)];
 
-            var read = SharedText.Apply(Local, text.ToString(), out var why);
+            var read = CanonicalConfigurationParser.Parse(Local, text.ToString(), out var why);
 
-            Assert.True(read is null ? why.Length > 0 : ConfigurationDigest.Canonical(read) == text.ToString(), $"seed 21, run {run}");
+            Assert.True(read is null ? why.Length > 0 : ConfigurationDigest.ToCanonicalText(read) == text.ToString(), $"seed 21, run {run}");
         }
     }
 
@@ -167,20 +167,20 @@ public sealed class SharedTextTests
     public void This_node_may_be_missing_and_then_listens_without_a_vote()
     {
         var local = Good("", 3);
-        var text = ConfigurationDigest.Canonical(Good("quorum: { mode: two-node }\n", 2));
+        var text = ConfigurationDigest.ToCanonicalText(Good("quorum: { mode: two-node }\n", 2));
 
-        var configuration = Applied(local, text).With(local.Nodes);
+        var configuration = Applied(local, text).WithNonVotingNodes(local.Nodes);
 
-        Assert.Equal([(1, 1UL, false), (2, 1UL, false), (3, 0UL, true)], configuration.Nodes.Select(node => ((int)node.Id.Value, node.Votes, node.IsListener)));
+        Assert.Equal([(1, 1UL, false), (2, 1UL, false), (3, 0UL, true)], configuration.Nodes.Select(node => ((int)node.Id.Value, node.Votes, node.IsNonVotingMember)));
         Assert.Equal(3, configuration.LinkOptions(new NodeId(3), []).Nodes.Count);
         Assert.Equal([1UL, 1UL, 0UL], configuration.TotemOptions(new NodeId(3)).Votes);
         Assert.Equal([new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1)], configuration.QuorumOptions(new NodeId(3)).Voters);
-        Assert.Equal(text, ConfigurationDigest.Canonical(configuration));
+        Assert.Equal(text, ConfigurationDigest.ToCanonicalText(configuration));
     }
 
     private static ClusterConfiguration Applied(ClusterConfiguration local, string text)
     {
-        var configuration = SharedText.Apply(local, text, out var why);
+        var configuration = CanonicalConfigurationParser.Parse(local, text, out var why);
         Assert.Equal("", why);
         Assert.NotNull(configuration);
         return configuration;
@@ -190,7 +190,7 @@ public sealed class SharedTextTests
     {
         var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\", \"[fd00::{id:x}]:5405\"] }}\n"));
         var result = ConfigurationReader.Read("/etc/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\n{more}{api}nodes:\n{list}"), null);
-        Assert.Empty(result.Mistakes.Select(mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
         return result.Configuration!;   // no mistakes, as just seen
     }
 }

@@ -39,7 +39,7 @@ public sealed class WrongFileTests
         var bytes = Encoding.UTF8.GetBytes(wrong.File.Replace("@GOOD\n", GoodNodes, StringComparison.Ordinal));
         var result = ConfigurationReader.Read("m.yaml", bytes, self: null);
         Assert.Null(result.Configuration);
-        return [.. result.Mistakes.Select(m => m.ToString())];
+        return [.. result.Errors.Select(m => m.ToString())];
     }
 
     private static List<Case> Cases()

@@ -85,7 +85,7 @@ public sealed class CallMetricTests
         var directory = Directory.CreateTempSubdirectory("membership-calls-");
         var socket = Path.Combine(directory.FullName, "api.sock");
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var measured = calls.Measure(new GrpcServerOptions());
+        var measured = calls.Instrument(new GrpcServerOptions());
         var options = measured with
         {
             Ended = (context, status) =>
@@ -104,7 +104,7 @@ public sealed class CallMetricTests
         }
         directory.Delete(true);
 
-        Assert.Equal("CANCELLED", Assert.Single(calls.Read().Ended).Status);
+        Assert.Equal("CANCELLED", Assert.Single(calls.Read().Completed).Status);
         Assert.Equal(0, Assert.Single(calls.Read().Active).Count);
     }
 
@@ -113,7 +113,7 @@ public sealed class CallMetricTests
     {
         await using var node = await OneNode.StartAsync();
         using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false);   // the node's own one stays whole
-        state.WriteFailed = node.Counters.DiskError;
+        state.WriteFailed = node.Counters.RecordDiskError;
         var sink = new Sink();
         Directory.Delete(node.Path("disk"), recursive: true);
 
@@ -132,10 +132,10 @@ public sealed class CallMetricTests
     public async Task The_rest_of_the_certificates_time_is_measured_and_judged(double? days, bool isHealthy, string text)
     {
         await using var node = await OneNode.StartAsync();
-        node.Counters.CertificateLeft = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
+        node.Counters.CertificateTimeToExpiry = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
 
         var (_, page) = await node.GetAsync("metrics");
-        var check = HealthChecks.Find(node.Source.Last, "keys_expiring");
+        var check = HealthChecks.Evaluate(node.Source.Last, "keys_expiring");
 
         Assert.Equal(days is null, !page.Contains("\nmembership_certificate_left_seconds ", StringComparison.Ordinal));
         if (days is { } whole) Assert.Contains(FormattableString.Invariant($"\nmembership_certificate_left_seconds {(whole * 86400) + 0.5}\n"), page, StringComparison.Ordinal);
@@ -159,6 +159,6 @@ public sealed class CallMetricTests
     {
         var options = new GrpcServerOptions { Authorize = context => context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null };
         return GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Measure(options) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
+            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Instrument(options) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
     }
 }

@@ -53,11 +53,11 @@ public sealed class FencingApiTests
         var first = node.Configuration.Nodes[0];
         var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, Fence = hasDevice ? [[Board]] : [] }] });
         var verdicts = new QuorumHistory(new ViewHistory());
-        verdicts.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { RulesNumber = rules }, 0, 0);
+        verdicts.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = rules }, 0, 0);
         var feed = new ResourceFeed(null);
-        feed.States.Add(FailoverState.Unknown with { IsPrimary = true, Place = new Place(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
+        feed.States.Add(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperations(node.Host, feed, TimeProvider.System), current, feed.States, verdicts, new ProtoMachines(current, new ProtoQuorum(current, new ProtoViews(current)), verdicts, static _ => null),
-            new DeviceTest(node.Host, feed.Power), new FencingHistory(node.Path("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
+            first.Id, new ResourceOperations(node.Host, feed, TimeProvider.System), current, feed.States, verdicts, new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), verdicts, static _ => null),
+            new FenceDeviceTester(node.Host, feed.Fencing), new FencingHistory(node.Path("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
     }
 }

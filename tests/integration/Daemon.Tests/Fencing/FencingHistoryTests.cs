@@ -8,7 +8,7 @@ namespace Membership.Daemon.Tests.Fencing;
 /// <summary>What is kept of machines that were switched off, and how it follows from the states of the order.</summary>
 public sealed class FencingHistoryTests : IDisposable
 {
-    private static readonly Place At = new(4, 17);
+    private static readonly LogPosition At = new(4, 17);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-fencing-");
     private readonly HandTime _time = new();
@@ -21,9 +21,9 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = New();
 
-        history.Take(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
+        history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
         var begun = Assert.Single(history.Events);
-        history.Take(State(Missing() with { Shots = [At], Outcome = "node 1 says that it is off" }));
+        history.Update(State(Missing() with { Shots = [At], Outcome = "node 1 says that it is off" }));
 
         Assert.Equal(("n2", "n1", "it was missing, and db could start elsewhere only when it was off", "", 4UL, 17UL), (begun.Machine, begun.By, begun.Why, begun.Outcome, begun.Era, begun.Place));
         Assert.Equal(begun with { Outcome = "n1 says that it is off" }, Assert.Single(history.Events));
@@ -34,8 +34,8 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = New();
 
-        history.Take(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
-        history.Take(State(Missing()));
+        history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
+        history.Update(State(Missing()));
 
         Assert.Equal("it was left alone: it came back before that, or nobody wanted it off any more", Assert.Single(history.Events).Outcome);
     }
@@ -45,7 +45,7 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = New();
 
-        history.Take(State(Missing() with { Shots = [At], Outcome = "it is off" }));
+        history.Update(State(Missing() with { Shots = [At], Outcome = "it is off" }));
 
         var heard = Assert.Single(history.Events);
         Assert.Equal(("n2", "", "it is off"), (heard.Machine, heard.By, heard.Outcome));
@@ -57,8 +57,8 @@ public sealed class FencingHistoryTests : IDisposable
         var history = New();
         var stuck = Db with { State = ResourceState.Stopping, Owner = new NodeId(2), LostWith = null };
 
-        history.Take(State(Missing() with { Shooter = new NodeId(1), ShotAt = At, IsWantedOff = true }));
-        history.Take(State(Missing() with { Shooter = new NodeId(1), ShotAt = new Place(4, 18) }) with { Resources = [stuck] });
+        history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At, IsWantedOff = true }));
+        history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
         Assert.Equal(["an operator wanted it off", "db did not end there"], history.Events.Select(static shot => shot.Why));
     }
@@ -66,12 +66,12 @@ public sealed class FencingHistoryTests : IDisposable
     [Fact]
     public void The_next_daemon_goes_on_with_it_and_nobody_else_can_read_it()
     {
-        New().Take(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
+        New().Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
         var file = Path.Combine(_directory.FullName, FencingHistory.Name);
 
         var next = New();
-        next.Read();
-        next.Take(State(Missing() with { Shots = [At], Outcome = "it is off" }));
+        next.Load();
+        next.Update(State(Missing() with { Shots = [At], Outcome = "it is off" }));
 
         Assert.Equal("it is off", Assert.Single(next.Events).Outcome);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -82,7 +82,7 @@ public sealed class FencingHistoryTests : IDisposable
     public void Lines_that_make_no_sense_are_passed_over_and_the_oldest_forgotten()
     {
         var file = Path.Combine(_directory.FullName, FencingHistory.Name);
-        for (ulong step = 1; step <= FencingHistory.EventsMax + 3; step++) New(read: true).Take(State(Missing() with { Shots = [new Place(4, step)], Outcome = "it is off" }));
+        for (ulong step = 1; step <= FencingHistory.EventsMax + 3; step++) New(read: true).Update(State(Missing() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
         File.AppendAllText(file, "{}\n{\"at\":\n\0\n");
 
         var history = New(read: true);
@@ -97,7 +97,7 @@ public sealed class FencingHistoryTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.Name));   // nothing can take its place
         var history = New();
 
-        history.Take(State(Missing() with { Shots = [At] }));
+        history.Update(State(Missing() with { Shots = [At] }));
 
         Assert.Equal((1, 1), (history.Events.Count, _failures));
     }
@@ -112,7 +112,7 @@ public sealed class FencingHistoryTests : IDisposable
     private FencingHistory New(bool read = false)
     {
         var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => text.Replace("node ", "n", StringComparison.Ordinal), () => _failures++, _time);
-        if (read) history.Read();
+        if (read) history.Load();
         return history;
     }
 }

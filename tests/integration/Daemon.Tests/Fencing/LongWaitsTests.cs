@@ -13,7 +13,7 @@ public sealed class LongWaitsTests
     [Fact]
     public void Who_waits_for_a_missing_machine_counts_after_ten_seconds()
     {
-        var waits = new LongWaits(Self);
+        var waits = new LongLockWaitDetector(Self);
 
         Assert.False(Look(waits, 0, Waiting(), Held(Gone, isLost: true)));
         Assert.False(Look(waits, 9, Waiting(), Held(Gone, isLost: true)));
@@ -23,7 +23,7 @@ public sealed class LongWaitsTests
     [Fact]
     public void What_looks_free_and_is_not_given_counts_too()
     {
-        var waits = new LongWaits(Self);
+        var waits = new LongLockWaitDetector(Self);
         Look(waits, 0, Waiting());
 
         Assert.True(Look(waits, 11, Waiting()));
@@ -32,7 +32,7 @@ public sealed class LongWaitsTests
     [Fact]
     public void Who_waits_for_a_member_or_at_another_node_or_anew_does_not()
     {
-        var (member, other, anew) = (new LongWaits(Self), new LongWaits(Self), new LongWaits(Self));
+        var (member, other, anew) = (new LongLockWaitDetector(Self), new LongLockWaitDetector(Self), new LongLockWaitDetector(Self));
         Look(member, 0, Waiting(), Held(Self, isLost: false));
         Look(other, 0, Waiting() with { Session = new SessionId(Gone, 1, 1) });
         Look(anew, 0, Waiting());
@@ -45,21 +45,21 @@ public sealed class LongWaitsTests
     [Fact]
     public void A_wait_that_nobody_looked_at_meanwhile_begins_anew()
     {
-        var waits = new LongWaits(Self);
+        var waits = new LongLockWaitDetector(Self);
         Look(waits, 0, Waiting());
-        waits.Forget();
+        waits.Reset();
 
         Assert.False(Look(waits, 60, Waiting()));
     }
 
-    private static bool Look(LongWaits waits, int second, params LockLine[] lines)
+    private static bool Look(LongLockWaitDetector waits, int second, params LockEntryState[] lines)
     {
         var now = new Instant(second * 1_000_000_000L);
-        waits.See(new LockState("order", [], false, lines), now);
-        return waits.End(now);
+        waits.Observe(new LockState("order", [], false, lines), now);
+        return waits.FinishScan(now);
     }
 
-    private static LockLine Waiting() => new("order", new SessionId(Self, 1, 7), 1, null, LockMode.Exclusive, 0, false, 1, false);
+    private static LockEntryState Waiting() => new("order", new SessionId(Self, 1, 7), 1, null, LockMode.Exclusive, 0, false, 1, false);
 
-    private static LockLine Held(NodeId node, bool isLost) => new("order", new SessionId(node, 1, 8), 1, LockMode.Exclusive, null, 5, isLost, 1, false);
+    private static LockEntryState Held(NodeId node, bool isLost) => new("order", new SessionId(node, 1, 8), 1, LockMode.Exclusive, null, 5, isLost, 1, false);
 }

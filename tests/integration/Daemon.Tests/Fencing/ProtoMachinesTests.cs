@@ -67,8 +67,8 @@ public sealed class ProtoMachinesTests
         var current = new CurrentConfiguration(read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { Fence = [[Board]] } : node)] });
         var verdicts = new QuorumHistory(new ViewHistory());
         verdicts.Add(new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);
-        var shown = new ProtoMachines(current, new ProtoQuorum(current, new ProtoViews(current)), verdicts, static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
-        var state = FailoverState.Unknown with { IsPrimary = true, Place = new Place(1, 1), Machines = [machine], ConfirmedDown = isConfirmed ? [machine.Node] : [] };
-        return shown.Of(new KnownResources(state, 1, 0)).Machines[machine.Node.Value - 1];
+        var shown = new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), verdicts, static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
+        var state = FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = [machine], ConfirmedDown = isConfirmed ? [machine.Node] : [] };
+        return shown.ToProto(new ResourceSnapshot(state, 1, 0)).Machines[machine.Node.Value - 1];
     }
 }

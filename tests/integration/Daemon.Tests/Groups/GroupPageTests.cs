@@ -9,13 +9,13 @@ namespace Membership.Daemon.Tests.Groups;
 public sealed class GroupPageTests
 {
     [Theory]
-    [InlineData(0U, GroupPage.GroupsMax)]
+    [InlineData(0U, GroupListPage.GroupsMax)]
     [InlineData(1U, 1)]
-    [InlineData(1000U, GroupPage.GroupsMax)]
-    [InlineData(uint.MaxValue, GroupPage.GroupsMax)]
+    [InlineData(1000U, GroupListPage.GroupsMax)]
+    [InlineData(uint.MaxValue, GroupListPage.GroupsMax)]
     public void A_page_has_as_many_groups_as_asked_for_and_no_more_than_the_limit(uint asked, int groups)
     {
-        var page = new GroupPage(new Proto.ListGroupsRequest { Limit = asked }).Of(Names(1500), _ => Members(1));
+        var page = new GroupListPage(new Proto.ListGroupsRequest { Limit = asked }).Build(Names(1500), _ => Members(1));
 
         Assert.Equal((groups, true), (page.Groups.Count, page.More));
     }
@@ -25,8 +25,8 @@ public sealed class GroupPageTests
     {
         var each = Members(7000);
 
-        var with = new GroupPage(new Proto.ListGroupsRequest { WithMembers = true }).Of(Names(10), _ => each);
-        var without = new GroupPage(new Proto.ListGroupsRequest()).Of(Names(10), _ => each);
+        var with = new GroupListPage(new Proto.ListGroupsRequest { WithMembers = true }).Build(Names(10), _ => each);
+        var without = new GroupListPage(new Proto.ListGroupsRequest()).Build(Names(10), _ => each);
 
         Assert.Equal((3, true), (with.Groups.Count, with.More));
         Assert.All(with.Groups, group => Assert.Equal(7000, group.Members.Count));
@@ -42,7 +42,7 @@ public sealed class GroupPageTests
         Proto.ListGroupsResponse page;
         do
         {
-            page = new GroupPage(new Proto.ListGroupsRequest { After = got.LastOrDefault() ?? "", Limit = 999 }).Of(names, _ => Members(1));
+            page = new GroupListPage(new Proto.ListGroupsRequest { After = got.LastOrDefault() ?? "", Limit = 999 }).Build(names, _ => Members(1));
             got.AddRange(page.Groups.Select(group => group.Name));
         }
         while (page.More);

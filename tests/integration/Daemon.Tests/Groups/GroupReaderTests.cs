@@ -13,10 +13,10 @@ public sealed class GroupReaderTests
     private static readonly RingId Ring = new(new NodeId(1), 4, 7);
 
     private readonly GroupLog _log = new(256 * 1024);
-    private readonly GroupHub _hub;
+    private readonly GroupEventRouter _hub;
     private ulong _counter;
 
-    public GroupReaderTests() => _hub = new GroupHub(new NodeId(1), _log);
+    public GroupReaderTests() => _hub = new GroupEventRouter(new NodeId(1), _log);
 
     [Fact]
     public void A_reader_finds_the_messages_of_its_groups_in_one_order_and_skips_the_others()
@@ -28,7 +28,7 @@ public sealed class GroupReaderTests
 
         foreach (var group in new[] { "b", "a", "b", "c", "a", "nobody" }) Deliver(group);
         Assert.Empty(Read(reader));   // not published yet
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Equal([2UL, 4UL, 5UL], Read(reader));
         Assert.Empty(Read(reader));
@@ -42,9 +42,9 @@ public sealed class GroupReaderTests
         Assert.Equal(0, reader.UnreadBytes);
 
         Deliver("g");
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
-        Assert.Equal(_log.Published, reader.UnreadBytes);
+        Assert.Equal(_log.PublishedOffset, reader.UnreadBytes);
         Assert.Equal([1UL], Read(reader));
         Assert.Equal(0, reader.UnreadBytes);
     }
@@ -56,16 +56,16 @@ public sealed class GroupReaderTests
         _hub.Watch(reader, "quiet");
         _hub.Watch(new GroupReader(_log, new BatchSignal()), "busy");
         Deliver("quiet");
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         Assert.Equal([1UL], Read(reader));
 
         for (var i = 0; i < 20_000; i++)
         {
             Deliver("busy");
-            if (i % 100 == 0) _hub.BatchEnd();
+            if (i % 100 == 0) _hub.OnBatchEnd();
         }
         Deliver("quiet");
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Equal([20_002UL], Read(reader));
     }
@@ -76,11 +76,11 @@ public sealed class GroupReaderTests
         var reader = new GroupReader(_log, new BatchSignal());
         _hub.Watch(reader, "g");
         for (var i = 0; i < 20_000; i++) Deliver("g");
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         reader.Refresh();
 
-        Assert.Equal(ReadResult.Overwritten, reader.Next(out _, out _, out _));
+        Assert.Equal(ReadResult.Overwritten, reader.ReadNext(out _, out _, out _));
     }
 
     [Fact]
@@ -101,11 +101,11 @@ public sealed class GroupReaderTests
         for (var i = 0; i < Messages; i++)
         {
             Deliver(GroupOf(i));
-            if (i % 7 == 0) _hub.BatchEnd();
+            if (i % 7 == 0) _hub.OnBatchEnd();
             // Never further ahead than half of the log: being too slow is another test's affair.
             SpinWait.SpinUntil(() => Enumerable.Range(0, interests.Length).All(at => i - Volatile.Read(ref read[at]) < 500) || reading.Any(task => task.IsFaulted));
         }
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         await Task.WhenAll(reading).WaitAsync(TestDaemons.Limit);
     }
@@ -119,8 +119,8 @@ public sealed class GroupReaderTests
         {
             var armed = reader.Signal.Arm();
             reader.Refresh();
-            var found = reader.Next(out var record, out _, out var subscription);
-            if (found == ReadResult.Nothing)
+            var found = reader.ReadNext(out var record, out _, out var subscription);
+            if (found == ReadResult.NoData)
             {
                 await armed.WaitAsync(TestDaemons.Limit);
                 continue;
@@ -137,14 +137,14 @@ public sealed class GroupReaderTests
     private void Deliver(string group)
     {
         var order = new Delivery(Ring, new Seq(++_counter), 0, new NodeId(2), 9, _counter, DeliveryLevel.Agreed, 2);
-        _hub.Message(new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
+        _hub.OnMessage(new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
     }
 
     private static List<ulong> Read(GroupReader reader)
     {
         List<ulong> counters = [];
         reader.Refresh();
-        while (reader.Next(out var record, out _, out _) == ReadResult.Event) counters.Add(record.Counter);
+        while (reader.ReadNext(out var record, out _, out _) == ReadResult.Event) counters.Add(record.Counter);
         return counters;
     }
 }

@@ -18,11 +18,11 @@ public sealed class GroupResumeTests
     private static readonly GroupMember Remote = new(new NodeId(2), 5, 6);
 
     private readonly GroupLog _log = new(LogBytes);
-    private readonly GroupHub _hub;
+    private readonly GroupEventRouter _hub;
     private RingId _ring = new(new NodeId(1), 4, 7);
     private ulong _counter;
 
-    public GroupResumeTests() => _hub = new GroupHub(Self, _log);
+    public GroupResumeTests() => _hub = new GroupEventRouter(Self, _log);
 
     [Fact]
     public void After_any_position_of_two_interleaved_groups_a_watch_gets_exactly_what_followed_in_its_own()
@@ -31,7 +31,7 @@ public sealed class GroupResumeTests
         _hub.Watch(NewReader(), "a");
         _hub.Watch(NewReader(), "b");
         for (var i = 0; i < 300; i++) Deliver(i % 3 == 0 ? "b" : "a", "x"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         for (long after = Begun; after <= _log.LastPosition; after++)
         {
@@ -48,16 +48,16 @@ public sealed class GroupResumeTests
     {
         _hub.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         Deliver("g", "2"u8);   // of the batch under way
 
         var reader = Resume("g", 2);
         Assert.Empty(Read(reader));
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         Assert.Equal([3L], Read(reader));
         Deliver("other", "3"u8);
         Deliver("g", "4"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Equal([4L], Read(reader));   // what nobody reads has no position
         Assert.Equal(4, reader.Position);
@@ -68,17 +68,17 @@ public sealed class GroupResumeTests
     {
         var first = _hub.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         var last = _log.LastPosition;
         _hub.Unwatch(first);
         Assert.Null(_hub.RecordedAfter("g"));
         Assert.Null(_hub.WatchAfter(NewReader(), "g", last));
         Deliver("g", "lost"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         _hub.Watch(NewReader(), "g");
         Deliver("g", "2"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Null(_hub.WatchAfter(NewReader(), "g", last));
         Assert.Equal(last + 1, _hub.RecordedAfter("g"));
@@ -91,7 +91,7 @@ public sealed class GroupResumeTests
         _hub.Watch(NewReader(), "busy");
         var first = _hub.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         var last = _log.LastPosition;
         _hub.Unwatch(first);
         Deliver("busy", "2"u8);
@@ -99,7 +99,7 @@ public sealed class GroupResumeTests
         Deliver("busy", "3"u8);
         _hub.Watch(NewReader(), "g");
         Deliver("g", "4"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         for (var after = last; after < last + 3; after++) Assert.Null(_hub.WatchAfter(NewReader(), "g", after));
         Assert.Equal(last + 3, _hub.RecordedAfter("g"));
@@ -110,18 +110,18 @@ public sealed class GroupResumeTests
     [Fact]
     public void A_last_member_that_leaves_ends_the_recording_at_once_not_with_its_batch()
     {
-        _hub.Expect(Here, NewReader(), "g", 1, withoutOwn: false);
+        _hub.RegisterPendingJoin(Here, NewReader(), "g", 1, excludeOwnMessages: false);
         Change("g", joined: [Own(Here)], left: [], GroupReason.Join);
         Deliver("g", "1"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
         Assert.Equal(_log.LastPosition - 2, _hub.RecordedAfter("g"));   // before its own join
 
         Change("g", joined: [], left: [Own(Here)], GroupReason.Leave);
         Assert.Null(_hub.RecordedAfter("g"));   // the node reports no message from here on
         var left = _log.NextPosition - 1;
-        _hub.Expect(Here + 1, NewReader(), "g", 1, withoutOwn: false);
+        _hub.RegisterPendingJoin(Here + 1, NewReader(), "g", 1, excludeOwnMessages: false);
         Change("g", joined: [Own(Here + 1)], left: [], GroupReason.Join);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Null(_hub.WatchAfter(NewReader(), "g", left));
         Assert.Equal(left + 1, _hub.RecordedAfter("g"));
@@ -138,7 +138,7 @@ public sealed class GroupResumeTests
             _hub.Unwatch(_hub.Watch(NewReader(), "another"));
             if (i is < 300 or > 600 && i % 7 == 0) Deliver("g", "x"u8);
         }
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         var all = Read(Resume("g", 1));
         Assert.Equal(101, all.Count);
@@ -150,32 +150,32 @@ public sealed class GroupResumeTests
     {
         var first = _hub.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
-        Assert.True(_hub.Keep("g"));
+        Assert.True(_hub.Retain("g"));
         _hub.Unwatch(first);
         Deliver("g", "2"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Equal([3L], Read(Resume("g", 2)));
         _hub.Release("g");
         Assert.Equal(1, _hub.RecordedAfter("g"));   // for it has a reader again
-        Assert.False(_hub.Keep("nobody reads this"));
+        Assert.False(_hub.Retain("nobody reads this"));
         Assert.Null(_hub.RecordedAfter("nobody reads this"));
     }
 
     [Fact]
     public void A_session_that_is_gone_reads_no_more_and_with_the_last_one_the_recording_ends()
     {
-        _hub.Expect(Here, NewReader(), "g", 1, withoutOwn: false);
-        _hub.Expect(Here + 1, NewReader(), "g", 1, withoutOwn: false);
+        _hub.RegisterPendingJoin(Here, NewReader(), "g", 1, excludeOwnMessages: false);
+        _hub.RegisterPendingJoin(Here + 1, NewReader(), "g", 1, excludeOwnMessages: false);
         Change("g", joined: [Own(Here), Own(Here + 1)], left: [], GroupReason.NodeUp);
-        Assert.Equal(["g"], _hub.GroupsOf(Here));
+        Assert.Equal(["g"], _hub.GetGroups(Here));
 
         _hub.EndSession(Here);
         Assert.Equal(1, _hub.RecordedAfter("g"));
         _hub.EndSession(Here + 1);
 
         Assert.Null(_hub.RecordedAfter("g"));
-        Assert.Empty(_hub.GroupsOf(Here));
+        Assert.Empty(_hub.GetGroups(Here));
     }
 
     [Fact]
@@ -183,9 +183,9 @@ public sealed class GroupResumeTests
     {
         _hub.Watch(NewReader(), "g");
         for (var i = 0; i < 10_000; i++) Deliver("g", "0123456789"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
-        var oldest = _log.OldestResumable();
+        var oldest = _log.GetOldestResumablePosition();
         Assert.InRange(oldest, 10_001 - LogBytes / 72, 10_000);
         Assert.Null(_hub.WatchAfter(NewReader(), "g", oldest - 1));
         Assert.Equal(Enumerable.Range((int)oldest + 1, 10_001 - (int)oldest).Select(position => (long)position), Read(Resume("g", oldest)));
@@ -198,12 +198,12 @@ public sealed class GroupResumeTests
         _hub.Watch(NewReader(), "busy");
         Deliver("quiet", "1"u8);
         for (var i = 0; i < 10_000; i++) Deliver("busy", "0123456789"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         var reader = Resume("quiet", 3);
         Assert.Empty(Read(reader));
         Deliver("quiet", "2"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Equal([10_004L], Read(reader));
         Assert.Null(_hub.WatchAfter(NewReader(), "busy", 3));
@@ -215,39 +215,39 @@ public sealed class GroupResumeTests
         const int Large = 16 * 1024 * 1024;
         _hub.Watch(NewReader(), "g");
         for (var i = 0; i < 3; i++) Deliver("g", new byte[Large]);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         var again = Resume("g", 2);
         again.Refresh();
-        Assert.Equal(ReadResult.Event, again.Next(out var record, out var offset, out _));
-        Assert.True(_log.TryPayload(offset, record.Prefix, out var payload));
+        Assert.Equal(ReadResult.Event, again.ReadNext(out var record, out var offset, out _));
+        Assert.True(_log.TryGetPayload(offset, record.Prefix, out var payload));
         Assert.Equal((3L, Large), (record.Prefix.Position, payload.Length));
         for (var i = 0; i < 3; i++) Deliver("g", new byte[Large]);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         Assert.Null(_hub.WatchAfter(NewReader(), "g", 2));
-        again.Overtaken(offset);
-        Assert.Equal((2L, true), (again.Position, again.IsOvertaken));   // what could not be given is not counted as given
+        again.MarkOverrun(offset);
+        Assert.Equal((2L, true), (again.Position, again.IsOverrun));   // what could not be given is not counted as given
     }
 
     [Fact]
     public void Rings_that_are_forgotten_cannot_be_resumed_over()
     {
         _hub.Watch(NewReader(), "g");
-        for (var i = 1; i <= GroupLog.ErasMax + 100; i++)
+        for (var i = 1; i <= GroupLog.RingContextsMax + 100; i++)
         {
             _ring = _ring with { Sequence = 4 + (ulong)i };
             Deliver("g", "x"u8);
         }
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
-        var oldest = _log.OldestResumable();
+        var oldest = _log.GetOldestResumablePosition();
         Assert.Equal(101, oldest);   // one for the beginning
         Assert.Null(_hub.WatchAfter(NewReader(), "g", oldest - 1));
         var reader = Resume("g", oldest);
         reader.Refresh();
-        Assert.Equal(ReadResult.Event, reader.Next(out var record, out _, out _));
-        Assert.NotNull(_log.EraOf(record.Era));
+        Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out _, out _));
+        Assert.NotNull(_log.FindRingContext(record.RingContextNumber));
     }
 
     [Fact]
@@ -255,16 +255,16 @@ public sealed class GroupResumeTests
     {
         var quiet = NewReader();
         _hub.Watch(quiet, "g");
-        _hub.Keep("g");
+        _hub.Retain("g");
         for (var i = 0; i < 10_000; i++) Deliver("g", "0123456789"u8);
-        _hub.BatchEnd();
+        _hub.OnBatchEnd();
 
         var allocated = Allocations.Of(() =>
         {
             for (var i = 0; i < 10_000; i++)
             {
                 Deliver("g", "0123456789"u8);
-                if (i % 32 == 0) _hub.BatchEnd();
+                if (i % 32 == 0) _hub.OnBatchEnd();
             }
         });
 
@@ -286,18 +286,18 @@ public sealed class GroupResumeTests
     private void Deliver(string group, ReadOnlySpan<byte> payload)
     {
         var order = new Delivery(_ring, new Seq(++_counter), 0, Remote.Node, 9, _counter, DeliveryLevel.Agreed, 2);
-        _hub.Message(new GroupDelivery(group, Remote, 1, ViewId.Regular(_ring), order), payload, 1);
+        _hub.OnMessage(new GroupDelivery(group, Remote, 1, ViewId.Regular(_ring), order), payload, 1);
     }
 
     private void Change(string group, GroupMember[] joined, GroupMember[] left, GroupReason reason) =>
-        _hub.Changed(new GroupChange(group, ViewId.Regular(_ring), [], joined, left, reason, 1), 1);
+        _hub.OnMembershipChanged(new GroupChange(group, ViewId.Regular(_ring), [], joined, left, reason, 1), 1);
 
     private static List<long> Read(GroupReader reader)
     {
         List<long> positions = [];
         reader.Refresh();
-        while (reader.Next(out var record, out _, out _) == ReadResult.Event) positions.Add(record.Prefix.Position);
-        Assert.False(reader.IsOvertaken);
+        while (reader.ReadNext(out var record, out _, out _) == ReadResult.Event) positions.Add(record.Prefix.Position);
+        Assert.False(reader.IsOverrun);
         return positions;
     }
 }

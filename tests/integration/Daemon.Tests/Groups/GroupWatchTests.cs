@@ -110,8 +110,8 @@ public sealed class GroupWatchTests
         await sender.SendAsync("1");
         await sender.NextMessageAsync();
 
-        time.Pass(GroupSession.StallMax - Moment);
-        Assert.Equal(0, daemons[0].Groups.Clients.Cut);
+        time.Pass(GroupSession.StallTimeout - Moment);
+        Assert.Equal(0, daemons[0].Groups.Clients.DisconnectedAsSlow);
         time.Pass(TimeSpan.FromSeconds(1));
         await UntilAsync(() => daemons[0].Log.Of(6018).Count == 1);
         held.GoOn();
@@ -126,7 +126,7 @@ public sealed class GroupWatchTests
         await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = held.Boot });
         var missed = await again.UntilAsync(happened => happened.Membership?.Joined.Contains(other.Self) == true);
 
-        Assert.Equal((1, "did not read"), (daemons[0].Groups.Clients.Cut, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
+        Assert.Equal((1, "did not read"), (daemons[0].Groups.Clients.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
         Assert.Contains($"Watch again with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
         var all = held.Events.Where(happened => happened.Cut is null).Concat(missed).Skip(1).ToList();   // the first is the members as it began
         Assert.Equal(all.Select(happened => happened.Position).Distinct().Order(), all.Select(happened => happened.Position));
@@ -200,16 +200,16 @@ public sealed class GroupWatchTests
         await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
         var request = new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin };
 
-        time.Pass(KeptGroups.KeepFor - KeptGroups.ReleasePace);
+        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
         await using (var early = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, early.Boot);
         await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        time.Pass(KeptGroups.KeepFor - KeptGroups.ReleasePace);   // counted from the latest watch
+        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // counted from the latest watch
         await using (var later = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, later.Boot);
         await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
         await UntilAsync(() =>
         {
-            time.Pass(KeptGroups.KeepFor + KeptGroups.ReleasePace);
-            return !daemons[0].Groups.KeepsGroups;
+            time.Pass(RetainedGroups.RetentionPeriod + RetainedGroups.ExpiryCheckInterval);
+            return !daemons[0].Groups.HasRetainedGroups;
         });
 
         Assert.Equal("POSITION_GONE", (await RefusedAsync(daemons[0], channel, request)).Reason);
@@ -221,7 +221,7 @@ public sealed class GroupWatchTests
         await using var daemons = await TestDaemons.StartAsync(1, new HandTime());
         using var channel = daemons[0].Connect();
         ulong first = 0;
-        for (var i = 0; i <= KeptGroups.Max; i++)
+        for (var i = 0; i <= RetainedGroups.Max; i++)
         {
             await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = $"g{i}" });
             var begin = (await watch.NextAsync()).Position;
@@ -248,7 +248,7 @@ public sealed class GroupWatchTests
             var next = session.NextAsync();
             while (!next.IsCompleted)
             {
-                time.Pass(GroupSession.StallMax / 4);
+                time.Pass(GroupSession.StallTimeout / 4);
                 await Task.WhenAny(next, Task.Delay(1));   // a moment for what became due
             }
             var happened = await next;

@@ -89,7 +89,7 @@ public sealed class LaneTests
         using var call = daemons[0].Client(channel).Session();
         await using var lane = await TestLane.TakeAsync(daemons[0], await TicketAsync(call));
         var random = new Random(7);
-        var payloads = Enumerable.Range(0, 60).Select(number => ByteString.CopyFrom(new byte[number % 7 == 0 ? LaneOffer.SmallBytes * 3 : number])).ToList();
+        var payloads = Enumerable.Range(0, 60).Select(number => ByteString.CopyFrom(new byte[number % 7 == 0 ? FastPathOffer.RingThreadIoBytesMax * 3 : number])).ToList();
         using var all = new MemoryStream();
         foreach (var request in payloads.Select(static payload => new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { payload } } }).Prepend(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = 1, Group = "g" } }))
         {

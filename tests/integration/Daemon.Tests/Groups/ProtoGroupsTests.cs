@@ -9,9 +9,9 @@ public sealed class ProtoGroupsTests
 {
     [Fact]
     public void Each_cause_has_its_own_name_in_the_contract() =>
-        Assert.All(Enum.GetValues<GroupReason>(), reason => Assert.Equal(reason.ToString(), ProtoGroups.Reason(reason).ToString()));
+        Assert.All(Enum.GetValues<GroupReason>(), reason => Assert.Equal(reason.ToString(), ProtoGroups.ToProtoReason(reason).ToString()));
 
     [Fact]
     public void A_cause_that_nobody_knows_fails_loudly() =>
-        Assert.Throws<UnreachableException>(() => ProtoGroups.Reason((GroupReason)Enum.GetValues<GroupReason>().Length));
+        Assert.Throws<UnreachableException>(() => ProtoGroups.ToProtoReason((GroupReason)Enum.GetValues<GroupReason>().Length));
 }

@@ -16,7 +16,7 @@ public sealed class RunTests
     public void Runs_say_the_same_as_single_events_whatever_stands_in_a_frame()
     {
         var log = new GroupLog();
-        var hub = new GroupHub(new NodeId(1), log);
+        var hub = new GroupEventRouter(new NodeId(1), log);
         GroupReader[] readers = [new(log, new BatchSignal()), new(log, new BatchSignal())];
         foreach (var reader in readers)
         {
@@ -61,7 +61,7 @@ public sealed class RunTests
     }
 
     // From piece to piece now and then one thing changes; a piece may be of a group that is not recorded, or a change of members.
-    private static void DeliverFrames(GroupHub hub, Random random)
+    private static void DeliverFrames(GroupEventRouter hub, Random random)
     {
         string[] groups = ["a", "b", "of another reader", "of nobody"];
         var (ring, group, session, level, counter) = (new RingId(new NodeId(1), 4, 7), "a", 1U, DeliveryLevel.Agreed, 0UL);
@@ -79,16 +79,16 @@ public sealed class RunTests
                     case 2: level = level == DeliveryLevel.Safe ? DeliveryLevel.Agreed : DeliveryLevel.Safe; break;
                     case 3:
                         counter++;
-                        if (random.Next(2) == 0) hub.Changed(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupReason.Join, 1), frame);
+                        if (random.Next(2) == 0) hub.OnMembershipChanged(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupReason.Join, 1), frame);
                         continue;
                 }
                 var payload = new byte[random.Next(10) == 0 ? random.Next(1500) : random.Next(100)];
                 random.NextBytes(payload);
                 var order = new Delivery(ring, new Seq(seq), index, new NodeId(2), 9, ++counter, level, 2);
-                hub.Message(new GroupDelivery(group, new GroupMember(order.Sender, 5, session), 1, ViewId.Regular(ring), order), payload, frame);
+                hub.OnMessage(new GroupDelivery(group, new GroupMember(order.Sender, 5, session), 1, ViewId.Regular(ring), order), payload, frame);
             }
         }
-        hub.BatchEnd();
+        hub.OnBatchEnd();
     }
 
     private static List<Proto.GroupEvent> Read(GroupLog log, GroupReader reader, bool writesRuns)
@@ -96,7 +96,7 @@ public sealed class RunTests
         var encoder = new GroupEncoder(log, hashesOnly: false) { WritesRuns = writesRuns };
         List<Proto.GroupEvent> events = [];
         reader.Refresh();
-        while (reader.Next(out var record, out var offset, out var subscription) == ReadResult.Event)
+        while (reader.ReadNext(out var record, out var offset, out var subscription) == ReadResult.Event)
         {
             Assert.True(encoder.TryAdd(reader, record, offset, subscription));
             events.Add(Assert.Single(Proto.GroupResponse.Parser.ParseFrom(encoder.Response.Span).Events));

@@ -25,7 +25,7 @@ public sealed class SendBatchTests
             for (var count = random.Next(5); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(Bytes(random, random.Next(300))));
             var bytes = new Proto.GroupRequest { Send = send }.ToByteArray();
 
-            using var read = SessionRequest.Read(new ReadOnlySequence<byte>(bytes)).Send;
+            using var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes)).Send;
 
             Assert.NotNull(read);
             Assert.Equal((send.Handle, send.WithoutReceipts), (read.Handle, read.WithoutReceipts));
@@ -44,16 +44,16 @@ public sealed class SendBatchTests
             // Fields behind the payloads too: they must not be taken for one.
             var send = new Proto.SendToGroup { Handle = 1, Level = Proto.DeliveryLevel.Safe, WithoutReceipts = true };
             for (var count = random.Next(100); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(Bytes(random, random.Next(8) == 0 ? random.Next(5000) : random.Next(3) * 40)));
-            using var batch = SendBatch.Of(send);
+            using var batch = SendBatch.From(send);
             var answers = new Answers();
             List<byte[]> payloads = [];
-            while (batch.TryNext(out var first))
+            while (batch.TryReadNextPayload(out var first))
             {
                 var room = random.Next(50);
-                var submission = new Submission(first, batch.Level, 1, answers, (ulong)payloads.Count, batch.TakeFollowing(room, out var following));
+                var submission = new Submission(first, batch.Level, 1, answers, (ulong)payloads.Count, batch.TakeFollowingPayloads(room, out var following));
                 var end = payloads.Count + 1 + following;
                 do payloads.Add(submission.Payload.ToArray());
-                while (submission.Answer(default));
+                while (submission.CompleteAndAdvance(default));
 
                 Assert.InRange(following, 0, room);
                 Assert.Equal([.. Enumerable.Repeat(false, following), true], answers.Given[(end - 1 - following)..].Select(static answer => answer.IsLast));
@@ -75,7 +75,7 @@ public sealed class SendBatchTests
         Assert.Equal(3U, Object(later).Send.Handle);
         Assert.Equal("g", Object(new Proto.GroupRequest { Join = new Proto.JoinGroup { Group = "g" } }.ToByteArray()).Join.Group);
         Assert.Equal(Proto.GroupRequest.RequestOneofCase.None, Object([]).RequestCase);
-        using var batch = SendBatch.Of(Object(later).Send);
+        using var batch = SendBatch.From(Object(later).Send);
         Assert.Equal([[(byte)'a']], Payloads(batch));
     }
 
@@ -102,11 +102,11 @@ public sealed class SendBatchTests
             }
             if (expected is null)
             {
-                var refusal = Record.Exception(() => SessionRequest.Read(new ReadOnlySequence<byte>(bytes)));
+                var refusal = Record.Exception(() => SessionRequest.Parse(new ReadOnlySequence<byte>(bytes)));
                 Assert.True(refusal is InvalidProtocolBufferException or InvalidDataException, $"{refusal}");
                 continue;
             }
-            var read = SessionRequest.Read(new ReadOnlySequence<byte>(bytes));
+            var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
             using var send = read.Send;
             if (send is null) Assert.Equal(expected, read.Message);
             else Assert.Equal(expected.Send.Payloads.Select(payload => payload.ToByteArray()).Prepend(BitConverter.GetBytes(expected.Send.Handle)), Payloads(send).Prepend(BitConverter.GetBytes(send.Handle)));
@@ -118,22 +118,22 @@ public sealed class SendBatchTests
     public async Task The_block_goes_back_with_the_last_answer_and_not_before()
     {
         var window = new ReceiptWindow(new ReceiptTable(1024), new BatchSignal());
-        var tag = await window.TakeAsync(CancellationToken.None);   // there is room: goes on on this thread
-        window.Take(1, bytes: 0, isSilent: false);
+        var tag = await window.ReserveAsync(CancellationToken.None);   // there is room: goes on on this thread
+        window.Reserve(1, bytes: 0, receiptOnFailureOnly: false);
         var request = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) } } };
-        var send = SessionRequest.Read(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // a send
-        Assert.True(send.TryNext(out var first));
-        var sink = send.HandOver(window);
-        Assert.True(send.TryNext(out _));
-        send.HandOver(window);
-        send.TakeBack();
+        var send = SessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // a send
+        Assert.True(send.TryReadNextPayload(out var first));
+        var sink = send.AddSubmissionReference(window);
+        Assert.True(send.TryReadNextPayload(out _));
+        send.AddSubmissionReference(window);
+        send.CancelSubmission();
         send.Dispose();
         Assert.True(MemoryMarshal.TryGetArray(first, out var block));
 
         Assert.DoesNotContain(block.Array, Rentable(block.Array!.Length));
-        sink.Submitted(tag, new SendResult(GroupStatus.NotRunning, 0), isLast: false);
+        sink.OnSubmitResult(tag, new SendResult(GroupStatus.NotRunning, 0), isLast: false);
         Assert.DoesNotContain(block.Array, Rentable(block.Array.Length));
-        sink.Submitted(tag + 1, new SendResult(GroupStatus.NotRunning, 0), isLast: true);
+        sink.OnSubmitResult(tag + 1, new SendResult(GroupStatus.NotRunning, 0), isLast: true);
 
         Assert.Contains(block.Array, Rentable(block.Array.Length));
     }
@@ -153,8 +153,8 @@ public sealed class SendBatchTests
 
         void Consume()
         {
-            using var send = SessionRequest.Read(bytes).Send!;   // a send
-            while (send.TryNext(out _))
+            using var send = SessionRequest.Parse(bytes).Send!;   // a send
+            while (send.TryReadNextPayload(out _))
             {
             }
         }
@@ -170,13 +170,13 @@ public sealed class SendBatchTests
     private static List<byte[]> Payloads(SendBatch send)
     {
         List<byte[]> payloads = [];
-        while (send.TryNext(out var payload)) payloads.Add(payload.ToArray());
+        while (send.TryReadNextPayload(out var payload)) payloads.Add(payload.ToArray());
         return payloads;
     }
 
     private static Proto.GroupRequest Object(byte[] bytes)
     {
-        var read = SessionRequest.Read(new ReadOnlySequence<byte>(bytes));
+        var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
         Assert.Null(read.Send);
         return read.Message!;   // one of the two is there
     }
@@ -193,6 +193,6 @@ public sealed class SendBatchTests
     {
         public List<(ulong Tag, bool IsLast)> Given { get; } = [];
 
-        public void Submitted(ulong tag, SendResult result, bool isLast) => Given.Add((tag, isLast));
+        public void OnSubmitResult(ulong tag, SendResult result, bool isLast) => Given.Add((tag, isLast));
     }
 }

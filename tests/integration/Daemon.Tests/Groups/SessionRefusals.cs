@@ -30,7 +30,7 @@ internal static class SessionRefusals
         await JoinAsync(session, 1, "another", refused);
         await JoinAsync(session, 1, "the first, of many", refused);
         await JoinAsync(session, 2, "the first, of many", refused);
-        for (uint group = 2; group <= GroupRefusal.SessionGroupsMax; group++) await JoinAsync(session, group, $"g{group}", refused);
+        for (uint group = 2; group <= GroupRejection.SessionGroupsMax; group++) await JoinAsync(session, group, $"g{group}", refused);
         await JoinAsync(session, 9999, "one too many", refused);
         await JoinAsync(session, 1, "one too many", refused);
         await session.RequestStream.WriteAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = 1 } });

@@ -29,9 +29,9 @@ public class SlowClientTests
         await SendAsync(good, Messages);
         await MessagesAsync(good, Messages);
         var messages = await WindowAsync(stingy);
-        time.Pass(GroupSession.StallMax - Moment);
+        time.Pass(GroupSession.StallTimeout - Moment);
         var early = await UntilRefusedAsync(stingy);
-        time.Pass(Promised - GroupSession.StallMax + Moment);
+        time.Pass(Promised - GroupSession.StallTimeout + Moment);
         var end = await stingy.NextAsync();
         var gone = await good.NextMembershipAsync();
 
@@ -60,10 +60,10 @@ public class SlowClientTests
         await SendAsync(good, Messages);
         await reading;
         await StandsStillAsync(daemons[0].Groups, good);
-        time.Pass(GroupSession.StallMax - Moment);
+        time.Pass(GroupSession.StallTimeout - Moment);
         await SendAsync(good, 1);
         var early = await UntilMessageAsync(good);
-        time.Pass(Promised - GroupSession.StallMax + Moment);
+        time.Pass(Promised - GroupSession.StallTimeout + Moment);
         var change = await good.NextMembershipAsync();
 
         Assert.DoesNotContain(Proto.GroupEvent.EventOneofCase.Membership, early);

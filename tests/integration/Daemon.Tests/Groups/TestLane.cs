@@ -17,7 +17,7 @@ internal sealed class TestLane : IAsyncDisposable
     public static async Task<TestLane?> TakeAsync(TestDaemon daemon, ByteString ticket)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(daemon.Socket + LaneDoor.Suffix));
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(daemon.Socket + FastPathListener.Suffix));
         var lane = new TestLane(new NetworkStream(socket, ownsSocket: true));
         await lane._stream.WriteAsync(ticket.Memory);
         if (await lane.ReadAsync(1) is [1]) return lane;

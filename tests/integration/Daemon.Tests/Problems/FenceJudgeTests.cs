@@ -43,7 +43,7 @@ public sealed class FenceJudgeTests
 
         var problem = Assert.Single(Judge(Scene.Table() with { Machines = [silent] }));
 
-        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.Command, problem.On));
+        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.Command, problem.RunOnNode));
         Assert.Equal("The power devices of n2 do not answer n1 and n3: no route to 10.0.9.12.", problem.Text);
         Assert.Empty(Judge(Scene.Table() with { Machines = [silent] }, isMissing: true));   // its management board has no power either
     }
@@ -53,11 +53,11 @@ public sealed class FenceJudgeTests
     {
         var problem = Assert.Single(new Scene(3) { Resources = Scene.Table() with { Machines = [Machine(2, Means(1))] } }.Judge(static facts => facts with
         {
-            Quorum = facts.Quorum! with { RulesNumber = 2 },   // the scene has one
-            SilentDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
+            Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scene has one
+            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
         }));
 
-        Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsOwn, problem.Text));
+        Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsObservedLocally, problem.Text));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class FenceJudgeTests
         var problems = new Scene(2) { Resources = Exclusive() }.Judge(facts => facts with
         {
             Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { Fence = [[device]] })] },
-            Quorum = facts.Quorum! with { RulesNumber = 2, Members = [new QuorumMember(Scene.Id(0), 1, true), new QuorumMember(Second, 1, false)] },
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Scene.Id(0), 1, true), new QuorumMember(Second, 1, false)] },
         });
 
         Assert.DoesNotContain(problems, static problem => problem.Id == "fence-missing:lab");
@@ -104,7 +104,7 @@ public sealed class FenceJudgeTests
     [InlineData(false, "n2 was switched off by the cluster, and stays off.")]
     public void One_that_stays_off_says_how_it_is_switched_on(bool byOperator, string text)
     {
-        var machine = Machine(2, Means(1)) with { IsWantedOff = byOperator, Shots = [new Place(1, 1)] };
+        var machine = Machine(2, Means(1)) with { IsWantedOff = byOperator, Shots = [new LogPosition(1, 1)] };
         var table = Scene.Table() with { Machines = [machine], ConfirmedDown = [Second] };
 
         var problem = Assert.Single(Judge(table, isMissing: true));
@@ -116,7 +116,7 @@ public sealed class FenceJudgeTests
     [Fact]
     public void Three_times_within_an_hour_are_told()
     {
-        var machine = Machine(2, Means(1)) with { Shots = [new Place(1, 1), new Place(1, 2), new Place(1, 3)] };
+        var machine = Machine(2, Means(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
         Assert.Equal("fence-limit:n2", Assert.Single(Judge(Scene.Table() with { Machines = [machine] })).Id);
         Assert.Equal("fence-running:n2", Assert.Single(Judge(Scene.Table() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // an operator's word has no such limit
@@ -128,12 +128,12 @@ public sealed class FenceJudgeTests
         IReadOnlyList<Problem> Said(long milliseconds) => new Scene(3).Judge(facts => facts with
         {
             Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(static node => node with { Watchdog = new WatchdogConfiguration("/dev/null", false) })] },
-            Keeper = new KeeperFacts(true, DaemonVersion.Text) { Watchdog = new KeeperEvent.Guarded(milliseconds, "softdog is kept by the kernel alone") },
+            Keeper = new KeeperFacts(true, DaemonVersion.Text) { Watchdog = new KeeperEvent.WatchdogStatus(milliseconds, "softdog is kept by the kernel alone") },
         });
 
         var problem = Assert.Single(Said(0));
 
-        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 does not count as proof that the machine is off: softdog is kept by the kernel alone."), (problem.Id, problem.IsOwn, problem.Text));
+        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 does not count as proof that the machine is off: softdog is kept by the kernel alone."), (problem.Id, problem.IsObservedLocally, problem.Text));
         Assert.Empty(Said(10_000));
     }
 
@@ -145,14 +145,14 @@ public sealed class FenceJudgeTests
         var problem = Assert.Single(Judge(Scene.Table(web) with { Machines = [Machine(2, Means(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
 
         Assert.Equal("mbr node confirm-down n2", problem.Command);
-        Assert.StartsWith("Look at the machine of n2", problem.Next, StringComparison.Ordinal);
+        Assert.StartsWith("Look at the machine of n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static IReadOnlyList<Problem> JudgeWithFaultyDevice(MachineState machine, bool isMissing) =>
         new Scene(3) { Resources = Scene.Table() with { Machines = [machine] } }.Judge(facts => facts with
         {
-            Quorum = facts.Quorum! with { RulesNumber = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
-            SilentDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
+            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
         });
 
     private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] means) => new(Scene.Id(node - 1), means);
@@ -167,6 +167,6 @@ public sealed class FenceJudgeTests
 
     private static IReadOnlyList<Problem> Judge(FailoverState state, bool isMissing = false, uint rules = 2) => new Scene(3) { Resources = state }.Judge(facts => facts with
     {
-        Quorum = facts.Quorum! with { RulesNumber = rules, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
+        Quorum = facts.Quorum! with { ProtocolVersion = rules, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
     });
 }

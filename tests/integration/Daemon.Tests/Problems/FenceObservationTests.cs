@@ -19,12 +19,12 @@ public sealed class FenceObservationTests
     [InlineData(1, PowerAction.Off, null)]   // the device ignored the first "off"
     public async Task A_power_off_after_the_end_of_its_attempt_is_reported(int attemptSeconds, PowerAction later, string? remedy)
     {
-        var power = new KeeperPower(_time);
+        var power = new KeeperFencingClient(_time);
 
         await AnswerAsync(power, PowerAction.Off, attemptSeconds, PowerState.On);
         await AnswerAsync(power, later, 22 - attemptSeconds, PowerState.Off);
 
-        Assert.Equal(remedy, Judge(power, offWithin: 10).SingleOrDefault()?.Next);
+        Assert.Equal(remedy, Judge(power, offWithin: 10).SingleOrDefault()?.NextStep);
         Assert.Empty(Judge(power, offWithin: 45));
         await AnswerAsync(power, PowerAction.Off, 3, PowerState.Off);
         Assert.Empty(Judge(power, offWithin: 10));
@@ -35,7 +35,7 @@ public sealed class FenceObservationTests
     [InlineData(PowerState.On, 3600)]
     public async Task A_node_that_was_powered_off_by_hand_says_nothing_about_its_device(PowerState first, int seconds)
     {
-        var power = new KeeperPower(_time);
+        var power = new KeeperFencingClient(_time);
 
         await AnswerAsync(power, PowerAction.Off, 10, first);
         await AnswerAsync(power, PowerAction.Status, seconds, PowerState.Off);
@@ -46,23 +46,23 @@ public sealed class FenceObservationTests
     [Fact]
     public void Metadata_is_read_in_the_background_once_an_hour_and_survives_a_failed_query()
     {
-        List<TaskCompletionSource<AgentAnswer>> queries = [];
+        List<TaskCompletionSource<AgentQueryResult>> queries = [];
         var catalog = new AgentCatalog(_ => Begin(), _time);
-        var (configuration, answer) = (Fenced(10), new AgentAnswer(true, new AgentMetadata([], []), ""));
+        var (configuration, answer) = (Fenced(10), new AgentQueryResult(true, new AgentMetadata([], []), ""));
 
-        Assert.Empty(catalog.Take(configuration));
+        Assert.Empty(catalog.GetResults(configuration));
         queries[0].SetResult(answer);
-        Assert.Equal((1, answer, 1), (catalog.Answered, catalog.Take(configuration)["fence_apc"], queries.Count));
+        Assert.Equal((1, answer, 1), (catalog.CompletedCount, catalog.GetResults(configuration)["fence_apc"], queries.Count));
         _time.Pass(AgentCatalog.RefreshAfter);
-        _ = catalog.Take(configuration);
-        queries[1].SetResult(new AgentAnswer(true, null, "does not answer"));
+        _ = catalog.GetResults(configuration);
+        queries[1].SetResult(new AgentQueryResult(true, null, "does not answer"));
         _time.Pass(AgentCatalog.RetryAfter);
 
-        Assert.Equal((answer, 3), (catalog.Take(configuration)["fence_apc"], queries.Count));
+        Assert.Equal((answer, 3), (catalog.GetResults(configuration)["fence_apc"], queries.Count));
 
-        Task<AgentAnswer> Begin()
+        Task<AgentQueryResult> Begin()
         {
-            queries.Add(new TaskCompletionSource<AgentAnswer>());
+            queries.Add(new TaskCompletionSource<AgentQueryResult>());
             return queries[^1].Task;
         }
     }
@@ -74,19 +74,19 @@ public sealed class FenceObservationTests
         return Plain.Configuration with { Nodes = [.. nodes] };
     }
 
-    private static IEnumerable<Problem> Judge(KeeperPower power, int offWithin) =>
-        Judges.All(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All })
+    private static IEnumerable<Problem> Judge(KeeperFencingClient power, int offWithin) =>
+        ProblemDetectors.DetectAll(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All })
             .Where(static problem => problem.Id == "fence-timeout:n2");
 
     /// <summary>Gives an order for n2, which the keeper answers after so many seconds.</summary>
-    private async Task AnswerAsync(KeeperPower power, PowerAction action, int seconds, PowerState state)
+    private async Task AnswerAsync(KeeperFencingClient power, PowerAction action, int seconds, PowerState state)
     {
-        power.Begin((command, _) =>
+        power.OnConnected((command, _) =>
         {
             _time.Pass(TimeSpan.FromSeconds(seconds));
-            power.Take(new KeeperEvent.Powered(((KeeperCommand.Power)command).Number, state, ""));
+            power.HandleResponse(new KeeperEvent.FenceResult(((KeeperCommand.Fence)command).Number, state, ""));
             return ValueTask.FromResult(true);
         });
-        Assert.Equal(state, (await power.AskAsync(Fenced(10).Nodes[1], action, CancellationToken.None)).State);
+        Assert.Equal(state, (await power.ExecuteAsync(Fenced(10).Nodes[1], action, CancellationToken.None)).State);
     }
 }

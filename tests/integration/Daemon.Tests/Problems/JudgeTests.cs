@@ -36,7 +36,7 @@ public sealed class JudgeTests
     {
         var problem = Assert.Single(new Scene(3) { Wired = NodeSet.Of(2) }.Lose(3).Judge());
 
-        Assert.Equal(("node-frozen:n3", "systemctl restart membershipd", "n3"), (problem.Id, problem.Command, problem.On));
+        Assert.Equal(("node-frozen:n3", "systemctl restart membershipd", "n3"), (problem.Id, problem.Command, problem.RunOnNode));
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class JudgeTests
     public void Whoever_hears_a_deaf_node_names_it_too()
     {
         var scene = new Scene(3, self: 2).Change(1, static peer => peer with { State = PeerState.OneWay, Hears = NodeSet.Empty, Links = [Scene.Link(true, false)] }).Change(3, static peer => peer with { Hears = peer.Hears.Without(0) });
-        (scene.Standing[0], scene.Reachable) = ((NodeStanding.HeldOut, default), scene.Reachable.Without(0));
+        (scene.Standing[0], scene.Reachable) = ((NodeMembershipState.HeldOut, default), scene.Reachable.Without(0));
 
         Assert.Equal("node-deaf:n1", Assert.Single(scene.Judge()).Id);
     }
@@ -62,23 +62,23 @@ public sealed class JudgeTests
     {
         var deaf = new Scene(3).Lose(3).Change(2, static peer => peer with { Hears = peer.Hears.With(2) });
         var between = new Scene(3, self: 2).Change(1, static peer => peer with { Hears = peer.Hears.Without(2) }).Change(3, static peer => peer with { Hears = peer.Hears.Without(0) });
-        between.Standing[2] = (NodeStanding.HeldOut, default);
+        between.Standing[2] = (NodeMembershipState.HeldOut, default);
         var heard = new Scene(3, self: 3).Change(1, static peer => peer with { State = PeerState.OneWay, Hears = peer.Hears.Without(2), Links = [Scene.Link(true, false)] });
-        (heard.Standing[0], heard.Standing[1], heard.Reachable) = ((NodeStanding.HeldOut, default), (NodeStanding.HeldOut, default), heard.Reachable.Without(0));
+        (heard.Standing[0], heard.Standing[1], heard.Reachable) = ((NodeMembershipState.HeldOut, default), (NodeMembershipState.HeldOut, default), heard.Reachable.Without(0));
 
         Problem[] said = [.. deaf.Judge(), .. between.Judge(), .. heard.Judge()];
 
         Assert.Equal(["node-unheard:n1-n3", "node-unheard:n1-n3", "node-unheard:n1-n3"], said.Select(static problem => problem.Id));
-        Assert.Equal(["n1 does not hear n3, though n2 hears both.", "n1 does not hear n3, but n3 hears n1."], said.Where(static problem => problem.IsOwn).Select(static problem => problem.Text));
+        Assert.Equal(["n1 does not hear n3, though n2 hears both.", "n1 does not hear n3, but n3 hears n1."], said.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
     }
 
     [Fact]
     public void A_node_with_another_key_was_not_stopped()
     {
-        var scene = new Scene(3).Lose(3, "left").Change(3, static peer => peer with { SealedOtherwise = TimeSpan.FromSeconds(1) });
+        var scene = new Scene(3).Lose(3, "left").Change(3, static peer => peer with { SinceKeyMismatch = TimeSpan.FromSeconds(1) });
 
         Assert.Equal("wrong-key:n3", Assert.Single(scene.Judge()).Id);
-        Assert.Equal("wrong-key:n1", Assert.Single(scene.Lose(2).Change(2, static peer => peer with { SealedOtherwise = TimeSpan.FromSeconds(1) }).Judge()).Id);
+        Assert.Equal("wrong-key:n1", Assert.Single(scene.Lose(2).Change(2, static peer => peer with { SinceKeyMismatch = TimeSpan.FromSeconds(1) }).Judge()).Id);
     }
 
     [Fact]
@@ -128,9 +128,9 @@ public sealed class JudgeTests
     {
         Problem Said(string reason) => Assert.Single(new Scene(3) { Resources = Scene.Table(Scene.Resource(ResourceState.Failed, null, "", (2, 4, reason)) is var failed ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" } } : failed) }.Judge());
 
-        Assert.Equal(("systemctl unmask web.service && mbr resource clear web", "n2"), (Said("Unit web.service is masked.").Command, Said("Unit web.service is masked.").On));
-        Assert.Equal(("mbr resource clear web", ""), (Said("exit code 1").Command, Said("exit code 1").On));
-        Assert.Contains("On n2 its log says why: journalctl -n 20 -u web.service.", Said("exit code 1").Next, StringComparison.Ordinal);
+        Assert.Equal(("systemctl unmask web.service && mbr resource clear web", "n2"), (Said("Unit web.service is masked.").Command, Said("Unit web.service is masked.").RunOnNode));
+        Assert.Equal(("mbr resource clear web", ""), (Said("exit code 1").Command, Said("exit code 1").RunOnNode));
+        Assert.Contains("On n2 its log says why: journalctl -n 20 -u web.service.", Said("exit code 1").NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -148,11 +148,11 @@ public sealed class JudgeTests
     [Fact]
     public void What_a_keeper_sees_on_its_machine_all_are_told()
     {
-        SeenRemark[] remarks = [new("web-ip", "claimed", "another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100", ""), new("web", "starts-by-itself", "web.service is enabled at boot", "systemctl disable web.service")];
+        ScanWarning[] remarks = [new("web-ip", "claimed", "another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100", ""), new("web", "starts-by-itself", "web.service is enabled at boot", "systemctl disable web.service")];
 
-        var problems = new Scene(3).Judge(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { Remarks = remarks } });
+        var problems = new Scene(3).Judge(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { Findings = remarks } });
 
-        Assert.Equal([("resource-elsewhere:web-ip", "", true), ("starts-by-itself:web:n1", "systemctl disable web.service", true)], problems.Select(static problem => (problem.Id, problem.Command, problem.IsOwn)));
+        Assert.Equal([("resource-elsewhere:web-ip", "", true), ("starts-by-itself:web:n1", "systemctl disable web.service", true)], problems.Select(static problem => (problem.Id, problem.Command, problem.IsObservedLocally)));
         Assert.Equal("web-ip on n1: another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100.", problems[0].Text);
     }
 
@@ -196,7 +196,7 @@ public sealed class JudgeTests
     [InlineData(40, true)]
     public void A_frozen_keeper_is_critical_for_the_addresses_that_it_has_are_silent(int seconds, bool isTold)
     {
-        var problems = new Scene(3).Judge(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { Silence = TimeSpan.FromSeconds(seconds) } });
+        var problems = new Scene(3).Judge(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { TimeSinceLastMessage = TimeSpan.FromSeconds(seconds) } });
 
         Assert.Equal(isTold ? [("keeper-missing:n1", ProblemLevel.Critical, "systemctl restart membership-keeper")] : [], problems.Select(static problem => (problem.Id, problem.Level, problem.Command)));
     }
@@ -204,9 +204,9 @@ public sealed class JudgeTests
     [Fact]
     public void A_mistake_in_the_file_is_told_while_the_daemon_still_runs()
     {
-        var mistake = new Mistake("/etc/m.yaml", 7, 3, "timing", "is fats, not a profile.");
+        var mistake = new ConfigurationError("/etc/m.yaml", 7, 3, "timing", "is fats, not a profile.");
 
-        var problem = Assert.Single(new Scene(3).Judge(facts => facts with { Machine = MachineFacts.Well with { Mistake = mistake } }));
+        var problem = Assert.Single(new Scene(3).Judge(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = mistake } }));
 
         Assert.Equal(("file-mistake:n1", "mbr config check /etc/m.yaml"), (problem.Id, problem.Command));
         Assert.Contains("in line 7", problem.Text, StringComparison.Ordinal);
@@ -215,18 +215,18 @@ public sealed class JudgeTests
     [Fact]
     public void What_a_file_leaves_to_a_restart_is_told_by_the_node_that_has_to_be_restarted()
     {
-        var own = Assert.Single(new Scene(3).Judge(facts => facts with { WaitsForRestart = ["nodes.n1.links"] }));
-        var ofAll = Assert.Single(new Scene(3).Judge(facts => facts with { WaitsForRestart = ["api.page", "ring.window"] }));
+        var own = Assert.Single(new Scene(3).Judge(facts => facts with { SettingsAwaitingRestart = ["nodes.n1.links"] }));
+        var ofAll = Assert.Single(new Scene(3).Judge(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
 
-        Assert.Equal(("restart-needed:n1", true, "systemctl restart membershipd", "n1"), (own.Id, own.IsOwn, own.Command, own.On));
-        Assert.Contains("For ring.window stop membershipd on all nodes", ofAll.Next, StringComparison.Ordinal);
+        Assert.Equal(("restart-needed:n1", true, "systemctl restart membershipd", "n1"), (own.Id, own.IsObservedLocally, own.Command, own.RunOnNode));
+        Assert.Contains("For ring.window stop membershipd on all nodes", ofAll.NextStep, StringComparison.Ordinal);
         Assert.Equal("", ofAll.Command);
     }
 
     [Fact]
     public void A_file_that_nobody_has_read_is_told()
     {
-        var problem = Assert.Single(new Scene(3).Judge(facts => facts with { IsFileUnread = true }));
+        var problem = Assert.Single(new Scene(3).Judge(facts => facts with { IsReloadNeeded = true }));
 
         Assert.Equal(("configuration:n1", "mbr config reload"), (problem.Id, problem.Command));
     }
@@ -239,7 +239,7 @@ public sealed class JudgeTests
     {
         var clocks = new Dictionary<NodeId, TimeSpan> { [Scene.Id(1)] = TimeSpan.FromSeconds(second), [Scene.Id(2)] = TimeSpan.FromSeconds(third) };
 
-        Assert.Equal(id, new Scene(3).Judge(facts => facts with { Clocks = clocks }).SingleOrDefault()?.Id);
+        Assert.Equal(id, new Scene(3).Judge(facts => facts with { ClockOffsets = clocks }).SingleOrDefault()?.Id);
     }
 
     [Fact]
@@ -256,5 +256,5 @@ public sealed class JudgeTests
     [InlineData(10, ProblemLevel.Note)]
     [InlineData(100, null)]
     public void A_certificate_is_told_before_it_ends(int days, ProblemLevel? level) =>
-        Assert.Equal(level, new Scene(3).Judge(facts => facts with { Machine = MachineFacts.Well with { WitnessCertificateLeft = TimeSpan.FromDays(days) } }).SingleOrDefault()?.Level);
+        Assert.Equal(level, new Scene(3).Judge(facts => facts with { Host = HostFacts.Healthy with { WitnessCertificateLeft = TimeSpan.FromDays(days) } }).SingleOrDefault()?.Level);
 }

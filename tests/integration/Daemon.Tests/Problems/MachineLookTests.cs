@@ -17,13 +17,13 @@ public sealed class MachineLookTests : IDisposable
         var file = Path.Combine(_directory.FullName, "m.yaml");
         File.WriteAllText(file, Text);
         var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // written above
-        var look = new MachineLook(file, _directory.FullName, new HandTime());
-        var before = look.Take(inForce).Text;
+        var look = new HostInspector(file, _directory.FullName, new HandTime());
+        var before = look.Collect(inForce).ConfigurationText;
 
         File.WriteAllText(file, $"{Text}timing: fast\n");
 
-        Assert.NotEqual(before, look.Take(inForce).Text);
-        Assert.Equal(EffectiveConfiguration.Text(ConfigurationReader.ReadFile(file, "n1").Configuration!), look.Take(inForce).Text);   // as above
+        Assert.NotEqual(before, look.Collect(inForce).ConfigurationText);
+        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), look.Collect(inForce).ConfigurationText);   // as above
     }
 
     /// <summary>The authorities are exchanged in two steps, and the second one touches no certificate.</summary>
@@ -38,12 +38,12 @@ public sealed class MachineLookTests : IDisposable
         Write("node.pem", own.CertificatePem);
         Write("node.key", own.KeyPem);
         var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // written above
-        var look = new MachineLook(file, _directory.FullName, TimeProvider.System);
-        Assert.True(look.Take(inForce).WitnessCertificateLeft < TimeSpan.FromDays(6));
+        var look = new HostInspector(file, _directory.FullName, TimeProvider.System);
+        Assert.True(look.Collect(inForce).WitnessCertificateLeft < TimeSpan.FromDays(6));
 
         Write("ca.pem", next.CertificatePem);
 
-        Assert.True(look.Take(inForce).WitnessCertificateLeft > TimeSpan.FromDays(100));
+        Assert.True(look.Collect(inForce).WitnessCertificateLeft > TimeSpan.FromDays(100));
     }
 
     private string Write(string name, string text)

@@ -20,11 +20,11 @@ public sealed class NextFailureTests
     {
         var (here, hold) = (Nodes(present), Nodes(granted ?? present));
         var options = new QuorumOptions { Self = here[0], Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))], Witness = witness, WitnessVotes = witness == WitnessAlgorithm.None ? 0 : 1UL };
-        var question = new QuorumQuestion(options, QuorumRecord.Empty, [.. here.Select(static node => new PresentNode(node, false, true, false))], witness != WitnessAlgorithm.None) { GrantedTo = hold };
+        var question = new QuorumInput(options, QuorumRecord.Empty, [.. here.Select(static node => new PresentNode(node, false, true, false))], witness != WitnessAlgorithm.None) { GrantedTo = hold };
         var verdict = QuorumRule.Decide(question);
         var quorum = new QuorumState(null, verdict.IsQuorate, verdict.Votes, verdict.Needed, verdict.Expected, verdict.Reason, [], 1, false, false, verdict.Flags);
 
-        Assert.Equal(sentence, NextFailure.Sentence(quorum, question, null, static node => $"n{node}", witness != WitnessAlgorithm.None, full == 0 ? [] : [new NodeId((ushort)full)]));
+        Assert.Equal(sentence, NextFailureForecaster.Describe(quorum, question, null, static node => $"n{node}", witness != WitnessAlgorithm.None, full == 0 ? [] : [new NodeId((ushort)full)]));
 
         static NodeId[] Nodes(string text) => [.. text.Split(' ').Select(static id => new NodeId(ushort.Parse(id, System.Globalization.CultureInfo.InvariantCulture)))];
     }

@@ -29,11 +29,11 @@ internal sealed class Scene
     {
         var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\n{more}nodes:\n{list}"), $"n{self}");
-        Assert.Empty(result.Mistakes.Select(static mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(static mistake => mistake.ToString()));
         _configuration = result.Configuration!;   // no mistakes, as just seen
         _current = new CurrentConfiguration(_configuration);
         _self = self - 1;
-        Standing = [.. Enumerable.Repeat((NodeStanding.Member, default(Instant)), nodes)];
+        Standing = [.. Enumerable.Repeat((NodeMembershipState.Member, default(Instant)), nodes)];
         Absences = [.. Enumerable.Repeat("", nodes)];
         Reachable = _configuration.Table.All;
         for (var position = 0; position < nodes; position++)
@@ -42,7 +42,7 @@ internal sealed class Scene
         }
     }
 
-    public (NodeStanding Standing, Instant Since)[] Standing { get; }
+    public (NodeMembershipState Standing, Instant Since)[] Standing { get; }
 
     public string[] Absences { get; }
 
@@ -53,14 +53,14 @@ internal sealed class Scene
     public FailoverState? Resources { get; set; }
 
     public ProblemFacts Facts => new(
-        _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum, Resources is null ? null : new KnownResources(Resources, 1, 0),
-        ProcessSample.Take(new DaemonCounters(TimeProvider.System), "k", "/"), new ProtoQuorum(_current, new ProtoViews(_current)));
+        _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum, Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
+        ProcessSample.Capture(new DaemonCounters(TimeProvider.System), "k", "/"), new ProtoQuorum(_current, new ProtoViews(_current)));
 
     private RingSnapshot Ring => new(
         _configuration, new Instant(3_600_000_000_000), TotemState.Operational, null, Quorum, "", Reachable, [.. _peers.Values], Standing, Absences, [], new Dictionary<string, long>(), new Dictionary<string, long>())
-    { Wired = Wired };
+    { ConnectedTripwires = Wired };
 
-    private QuorumState Quorum => new(null, true, 3, 2, 3, "", [], 1, false, false, []) { RulesNumber = 1 };
+    private QuorumState Quorum => new(null, true, 3, 2, 3, "", [], 1, false, false, []) { ProtocolVersion = 1 };
 
     public static LinkStatus Link(bool hears, bool heardByPeer) => new(
         new LinkId(0), (hears, heardByPeer) switch { (true, true) => LinkState.Up, (false, false) => LinkState.Down, _ => LinkState.OneWay }, hears, heardByPeer, null, null, 0, null, new DurationHistogram().Read());
@@ -69,7 +69,7 @@ internal sealed class Scene
     public Scene Lose(int node, string why = "")
     {
         var position = node - 1;
-        (Standing[position], Absences[position]) = ((NodeStanding.Unreachable, default), why);
+        (Standing[position], Absences[position]) = ((NodeMembershipState.Unreachable, default), why);
         Reachable = Reachable.Without(position);
         Change(node, peer => peer with { State = PeerState.Dead, Links = [Link(false, false)] });
         foreach (var other in _peers.Keys.ToList()) _peers[other] = _peers[other] with { Hears = _peers[other].Hears.Without(position) };
@@ -85,7 +85,7 @@ internal sealed class Scene
 
     /// <summary>What is wrong, without what depends on the machine of the test.</summary>
     public IReadOnlyList<Problem> Judge(Func<ProblemFacts, ProblemFacts>? change = null) =>
-        [.. Judges.All((change ?? (static facts => facts))(Facts)).Where(static problem => problem.Kind != ProblemKind.DiskFull && problem.Kind != ProblemKind.DiskLow)];
+        [.. ProblemDetectors.DetectAll((change ?? (static facts => facts))(Facts)).Where(static problem => problem.Kind != ProblemKind.DiskFull && problem.Kind != ProblemKind.DiskLow)];
 
     public static NodeId Id(int position) => new((ushort)(position + 1));
 
@@ -94,5 +94,5 @@ internal sealed class Scene
         new ResourceSpec("web", "systemd", "{}"), state, owner is { } node ? Id(node - 1) : null, null, reason, 1, false, false, null,
         [.. failures.Select(static failure => KeyValuePair.Create(Id(failure.Node - 1), new ResourceFailure(1, failure.Count, failure.Reason)))], [], null, false);
 
-    public static FailoverState Table(params ResourceStatus[] resources) => new(true, true, new Place(1, 1), resources, [], [], [], []);
+    public static FailoverState Table(params ResourceStatus[] resources) => new(true, true, new LogPosition(1, 1), resources, [], [], [], []);
 }

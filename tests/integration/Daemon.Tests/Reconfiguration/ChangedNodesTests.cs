@@ -16,19 +16,19 @@ namespace Membership.Daemon.Tests.Reconfiguration;
 /// <summary>What is shown of nodes while the configuration in force is replaced.</summary>
 public sealed class ChangedNodesTests
 {
-    private static readonly BootId Boot = new(1, 2);
+    private static readonly IncarnationId Boot = new(1, 2);
 
     [Fact]
     public void Status_shows_the_nodes_in_force_and_views_keep_the_names_of_those_that_are_gone()
     {
         var current = new CurrentConfiguration(Nodes(1, 2, 3));
         var views = new ProtoViews(current);
-        var report = new StatusReport(new DaemonIdentity(current, current.Value.Nodes[0], Boot, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
+        var report = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Boot, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 1, 1)), [Member(1), Member(3)], null, [], []);
         var state = new QuorumState(view, true, 2, 2, 3, "2 of 3 votes of nodes 1 and 3", [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
 
-        current.Value = Nodes(1, 2).With([Nodes(4).Nodes[0]]);
-        var status = report.Of(null, isFresh: false, new Verdict(state, new InstalledView(view, 1, 0, 0), 1, 0), [], default, 0);
+        current.Value = Nodes(1, 2).WithNonVotingNodes([Nodes(4).Nodes[0]]);
+        var status = report.Build(null, isFresh: false, new QuorumHistoryEntry(state, new InstalledView(view, 1, 0, 0), 1, 0), [], default, 0);
 
         Assert.Equal([("n1", 1UL, V1.NodeState.Member), ("n2", 1UL, V1.NodeState.Unreachable), ("n4", 0UL, V1.NodeState.Unreachable)], status.Nodes.Select(node => (node.Name, node.Votes, node.State)));
         Assert.Equal(["n1", "n3"], status.View.Members.Select(member => member.Name));
@@ -40,11 +40,11 @@ public sealed class ChangedNodesTests
     {
         await using var node = await OneNode.StartAsync(nodes: 2);
         var current = node.Identity.Configuration;
-        var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Take(ring, new NodeStates(new NodeId(1)), new Daemon.Counting.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
+        var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new Daemon.Counting.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
         var views = new ProtoViews(current);
 
         current.Value = Nodes(1, 2, 3, 4);
-        var status = new StatusReport(node.Identity, views, new ProtoQuorum(current, views)).Of(snapshot, isFresh: true, null, [], default, 0);
+        var status = new StatusResponseBuilder(node.Identity, views, new ProtoQuorum(current, views)).Build(snapshot, isFresh: true, null, [], default, 0);
 
         Assert.Equal([1U, 2U], status.Nodes.Select(each => each.Node));
         Assert.Equal([1U], status.Nodes[0].Hears);
@@ -55,8 +55,8 @@ public sealed class ChangedNodesTests
     {
         var log = new RecordingLog();
         var current = new CurrentConfiguration(Nodes(2, 3));
-        var lines = new RingLog(log, "n2", current, TimeProvider.System);
-        var fact = new RingEvent.OfNode(new NodeFact.Ring(new TotemFact.Consensus(RingId.None, NodeSet.Of(1))), default);
+        var lines = new RingEventLogger(log, "n2", current, TimeProvider.System);
+        var fact = new RingEvent.FromNode(new NodeLogEvent.Ring(new TotemLogEvent.Consensus(RingId.None, NodeSet.Of(1))), default);
 
         lines.Add(fact);
         current.Value = Nodes(1, 2, 3);
@@ -70,14 +70,14 @@ public sealed class ChangedNodesTests
     [Fact]
     public void The_standing_of_a_node_is_kept_by_its_id()
     {
-        var states = new NodeStates(new NodeId(2));
-        states.PeerChanged(new NodeId(9), PeerState.Reachable, PeerReason.Heard, new Instant(5));
-        states.ViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 1, 1)), [Member(2), Member(9)], null, [], []), new Instant(7));
-        states.ViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 2, 1)), [Member(2)], null, [], []), new Instant(8));
+        var states = new NodeStateTracker(new NodeId(2));
+        states.OnPeerChanged(new NodeId(9), PeerState.Reachable, PeerReason.Heard, new Instant(5));
+        states.OnViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 1, 1)), [Member(2), Member(9)], null, [], []), new Instant(7));
+        states.OnViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 2, 1)), [Member(2)], null, [], []), new Instant(8));
 
-        Assert.Equal((NodeStanding.Unreachable, default(Instant)), states[new NodeId(1)]);
-        Assert.Equal((NodeStanding.Member, new Instant(7)), states[new NodeId(2)]);
-        Assert.Equal((NodeStanding.HeldOut, new Instant(8)), states[new NodeId(9)]);
+        Assert.Equal((NodeMembershipState.Unreachable, default(Instant)), states[new NodeId(1)]);
+        Assert.Equal((NodeMembershipState.Member, new Instant(7)), states[new NodeId(2)]);
+        Assert.Equal((NodeMembershipState.HeldOut, new Instant(8)), states[new NodeId(9)]);
     }
 
     [Fact]
@@ -88,8 +88,8 @@ public sealed class ChangedNodesTests
         var before = current.Value;
         var links = before with { Nodes = [before.Nodes[0], before.Nodes[1] with { Links = [.. before.Nodes[1].Links, .. before.Nodes[1].Links] }] };
 
-        var without = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.ActAsync(loop => loop.Reconfigure(Nodes(2, 3), [], current), CancellationToken.None));
-        var other = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.ActAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
+        var without = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(Nodes(2, 3), [], current), CancellationToken.None));
+        var other = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
         var fault = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(3), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
 
         Assert.Contains("node 1 is in the ring and not in the configuration", without.Message, StringComparison.Ordinal);
@@ -104,13 +104,13 @@ public sealed class ChangedNodesTests
         await using var node = await OneNode.StartAsync();
         var current = node.Identity.Configuration;
         var before = current.Value;
-        var more = before.With([new NodeConfiguration("n9", new NodeId(9), [FreePorts.Next(IPAddress.Parse("127.0.0.9"))], 1)]);
+        var more = before.WithNonVotingNodes([new NodeConfiguration("n9", new NodeId(9), [FreePorts.Next(IPAddress.Parse("127.0.0.9"))], 1)]);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
 
-        await node.Host.ActAsync(loop => loop.Reconfigure(more, keys, current), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Reconfigure(more, keys, current), CancellationToken.None);
         Assert.Same(more, current.Value);
         await node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None);
-        await node.Host.ActAsync(loop => loop.Reconfigure(before, keys, current), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Reconfigure(before, keys, current), CancellationToken.None);
         await Assert.ThrowsAsync<ArgumentException>(() => node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
 
         Assert.Same(before, current.Value);

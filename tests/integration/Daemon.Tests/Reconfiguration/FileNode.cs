@@ -23,7 +23,7 @@ internal sealed class FileNode : IAsyncDisposable
     private readonly CancellationTokenSource _ends = new();
     private readonly StateDirectory _state;
     private readonly ViewHistory _views = new();
-    private readonly ConfigurationFeed _feed = new();
+    private readonly ConfigurationSignals _feed = new();
     private readonly RingRecords _kept;
     private readonly Task[] _loops;
 
@@ -31,22 +31,22 @@ internal sealed class FileNode : IAsyncDisposable
     public FileNode(string file, string name)
     {
         var result = ConfigurationReader.ReadFile(file, name);
-        var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
+        var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
         var self = configuration.Find(name)!;   // the reader has found it
         _state = StateDirectory.Open($"{file}.state", acceptNewIdentity: false);
         Current = new CurrentConfiguration(configuration);
-        Current.Value = ConfigurationFollower.AtStart(configuration, _state.QuorumRecord, out _);
-        var boot = new BootId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
+        Current.Value = ConfigurationFollower.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
+        var boot = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
         _kept = new RingRecords(
-            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupHub(self.Id, new GroupLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStates(self.Id));
-        var start = new NodeStart(
+            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+        var start = new NodeStartOptions(
             Current.Value.LinkOptions(self.Id, Keys), Current.Value.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.GroupOptions(self.Id), boot, _state.RingSequence, _state.RingSequence, self.Id.Value)
-        { ConfigurationText = ConfigurationDigest.Canonical(configuration), Resources = configuration.Resources, Tables = _state.Tables };
+        { ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration), Resources = configuration.Resources, Tables = _state.Tables };
         var options = new RingHostOptions { Peers = [.. Current.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))], Self = self.Id, TripwireRetry = configuration.Timing.LinkDown };
         Host = RingHost.Start(options, start, new AesGcmSuite(), new RingObserver(self.Id, boot.Short, _kept, _ => { }, configuration: _feed), _state);
         Reload = new ConfigurationReload(Host, configuration, name, Keys, Current);
         var follower = new ConfigurationFollower(Host, configuration, self, Current, Reload, _feed, _ => { }, new RecordingLog());
-        _feed.Changed();
+        _feed.NotifyChanged();
         _loops = [follower.RunAsync(_ends.Token), new ReloadLoop(_feed, Reload, new RecordingLog()).RunAsync(_ends.Token)];
     }
 
@@ -60,13 +60,13 @@ internal sealed class FileNode : IAsyncDisposable
     public IReadOnlyList<int> Members => [.. (_views.LastRegular?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
 
     /// <summary>As SIGHUP does.</summary>
-    public void ReadFile() => _feed.AskToRead();
+    public void ReadFile() => _feed.RequestReload();
 
     /// <summary>As <c>mbr config diff</c> gets it here.</summary>
     public async Task<V1.GetConfigurationResponse> ShownAsync()
     {
         var (configuration, resources) = await Host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
-        return new ProtoConfiguration(Current, _views, Reload).Of(configuration, resources);
+        return new ProtoConfiguration(Current, _views, Reload).ToProto(configuration, resources);
     }
 
     /// <summary>What is in force for the cluster, as this node knows it.</summary>

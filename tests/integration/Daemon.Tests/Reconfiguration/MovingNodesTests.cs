@@ -28,8 +28,8 @@ public sealed class MovingNodesTests : IAsyncLifetime
 
         Write(after, 1, 2, 3);
         foreach (var node in _nodes) node!.ReadFile();   // all run
-        var text = ConfigurationDigest.Canonical(ConfigurationReader.ReadFile(FileOf(1), null).Configuration!);   // written by this test
-        await UntilAsync(async node => (await node.ConfigurationAsync()).InForce.Text == text, "the new file is in force");
+        var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(FileOf(1), null).Configuration!);   // written by this test
+        await UntilAsync(async node => (await node.ConfigurationAsync()).Active.Text == text, "the new file is in force");
         await Task.Delay(TimingConfiguration.Fast.DetectionWorstCase);   // whoever is lost is out of the view by then
         await TogetherAsync();
 

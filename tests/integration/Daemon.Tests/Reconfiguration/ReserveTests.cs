@@ -19,7 +19,7 @@ public sealed class ReserveTests
         var list = string.Concat(Enumerable.Range(1, nodes).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
         var file = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}"), null).Configuration!;   // no mistakes in it
 
-        var said = Reserve.Caution(file, Ids(1, 2, 3), Ids(here));
+        var said = QuorumImpact.WarnOfAbsentVoters(file, Ids(1, 2, 3), Ids(here));
 
         Assert.StartsWith(caution, said, StringComparison.Ordinal);
         Assert.Equal(caution.Length == 0, said.Length == 0);
@@ -32,7 +32,7 @@ public sealed class ReserveTests
     [InlineData("10.0.0.9:5403", "lms", new[] { 1 }, true)]   // the witness would refuse it
     public void A_witness_whose_votes_are_needed_is_not_exchanged(string address, string algorithm, int[] here, bool isRefused)
     {
-        var why = Reserve.WhyStopped(Pair(address, algorithm), Pair("10.0.0.9:5403", "ffsplit"), Ids(here));
+        var why = QuorumImpact.CheckWitnessReplacement(Pair(address, algorithm), Pair("10.0.0.9:5403", "ffsplit"), Ids(here));
 
         Assert.Equal(isRefused, why is not null);
         Assert.True(why is null || why.Contains("they have 1 of 2", StringComparison.Ordinal), why);

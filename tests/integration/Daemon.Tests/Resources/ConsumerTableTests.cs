@@ -12,8 +12,8 @@ public sealed class ConsumerTableTests : IConsumerEffects
     private const long Margin = Lease / 5;
 
     private readonly List<string> _said = [];
-    private readonly ConsumerProgram _program = new("report");
-    private readonly ConsumerProgram _spare = new("report");
+    private readonly ConsumerClient _program = new("report");
+    private readonly ConsumerClient _spare = new("report");
     private IReadOnlyList<ConsumerRecord> _recorded = [];
     private string? _diskFailure;
     private long _now = 5000;
@@ -34,12 +34,12 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Offer(_program, 0, Time);
         Start(7);
         Ask(_program, 7, sent: 42);
-        _table.Started(_program, new ServeStarted { Hold = 7 });
+        _table.HandleStarted(_program, new ServeStarted { Hold = 7 });
         Renew();
         Pass(100);
         Ask(_program, 7, sent: 43);
         Stop(7);
-        _table.Ended(_program, new ServeEnded { Hold = 7 }, Time);
+        _table.HandleEnded(_program, new ServeEnded { Hold = 7 }, Time);
 
         Assert.Equal(["start 7", "time 7 sent 42: 900, 1000", "time 7 sent 43: 800, 900", "stop 7"], Told(_program));
         Assert.Equal(["offered report", "running 7", "stopped 7: stopped as asked"], _said);
@@ -49,7 +49,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Where_no_program_offers_itself_a_start_fails_at_once()
     {
-        _table.Offer(new ConsumerProgram("another"), 0, Time);
+        _table.Offer(new ConsumerClient("another"), 0, Time);
 
         Start(7);
 
@@ -91,7 +91,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Offer(_spare, 0, Time);
         Start(7);
         Ask(_program, 7);
-        _table.Leave(_program);
+        _table.RemoveClient(_program);
 
         Pass(Lease + Margin - 1);
         Renew();
@@ -114,7 +114,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Pass(Lease);
         Renew();
         Ask(_program, 7);
-        _table.Ended(_program, new ServeEnded { Hold = 7, OutOfTime = true }, Time);
+        _table.HandleEnded(_program, new ServeEnded { Hold = 7, OutOfTime = true }, Time);
 
         Assert.Equal("stop 7", Told(_program)[^1]);
         Assert.Equal("failed 7 with the lease: its program ended it", _said[^1]);
@@ -125,8 +125,8 @@ public sealed class ConsumerTableTests : IConsumerEffects
     {
         _table.Offer(_program, 0, Time);
         Start(7);
-        _table.Leave(_program);
-        var back = new ConsumerProgram("report");
+        _table.RemoveClient(_program);
+        var back = new ConsumerClient("report");
 
         _table.Offer(back, 7, Time);
         Ask(back, 7, sent: 1);
@@ -147,7 +147,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Pass(Lease / 2);
         Renew();
         Assert.Equal((before + Margin) * Millisecond, _table.NextDeadline(Time));
-        var back = new ConsumerProgram("report");
+        var back = new ConsumerClient("report");
         _table.Offer(back, 7, Time);
         Ask(back, 7, sent: 1);
         _table.Adopt();
@@ -186,9 +186,9 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Offer(_program, 0, Time);
         _table.Offer(_spare, 0, Time);
         Start(7);
-        _table.Ended(_program, new ServeEnded { Hold = 7, Failed = true, Reason = "the database\nis away" }, Time);
+        _table.HandleEnded(_program, new ServeEnded { Hold = 7, Failed = true, Reason = "the database\nis away" }, Time);
         Start(8);
-        _table.Ended(_spare, new ServeEnded { Hold = 8, Withdraws = true }, Time);
+        _table.HandleEnded(_spare, new ServeEnded { Hold = 8, Withdraws = true }, Time);
         Start(9);
 
         Assert.Equal(["offered report", "offered report", "failed 7: the database is away", "stopped 8: its program ended it"], _said);
@@ -203,7 +203,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Start(8);
         Assert.Equal(["start 7", "stop 7"], Told(_program));
 
-        _table.Ended(_program, new ServeEnded { Hold = 7 }, Time);
+        _table.HandleEnded(_program, new ServeEnded { Hold = 7 }, Time);
 
         Assert.Equal(["start 8"], Told(_program));
         Assert.Equal("stopped 7: replaced by a newer start", _said[^1]);
@@ -221,26 +221,26 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Assert.Equal(["stop 7", "stop 8"], Told(_program));
     }
 
-    string? IConsumerEffects.Remember(IReadOnlyList<ConsumerRecord> holds)
+    string? IConsumerEffects.Persist(IReadOnlyList<ConsumerRecord> holds)
     {
         if (_diskFailure is null) _recorded = holds;
         return _diskFailure;
     }
 
-    void IConsumerEffects.Tell(KeeperEvent told) => _said.Add(told switch
+    void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) => _said.Add(keeperEvent switch
     {
         KeeperEvent.Running running => $"running {running.Hold}",
         KeeperEvent.Stopped stopped => $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " with the lease" : "")}: {stopped.Reason}",
-        _ => $"{told}",
+        _ => $"{keeperEvent}",
     });
 
-    void IConsumerEffects.Offered(string name) => _said.Add($"offered {name}");
+    void IConsumerEffects.OnOffered(string name) => _said.Add($"offered {name}");
 
     private void Start(ulong hold, long stopTimeout = 60_000) => _table.Start(new KeeperCommand.Start("report", hold, "consumer", "{}", stopTimeout), Time);
 
     private void Stop(ulong hold) => _table.Stop(new KeeperCommand.Stop("report", hold), Time);
 
-    private void Ask(ConsumerProgram program, ulong hold, ulong sent = 0) => _table.Ask(program, new ServeAsk { Hold = hold, Sent = sent }, Time);
+    private void Ask(ConsumerClient program, ulong hold, ulong sent = 0) => _table.Renew(program, new ServeAsk { Hold = hold, Sent = sent }, Time);
 
     private void Renew() => _until = _now + Lease;
 
@@ -250,10 +250,10 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Tick(Time);
     }
 
-    private static List<string> Told(ConsumerProgram program)
+    private static List<string> Told(ConsumerClient program)
     {
         List<string> told = [];
-        while (program.Answers.TryRead(out var answer))
+        while (program.Responses.TryRead(out var answer))
         {
             told.Add(answer.MessageCase switch
             {

@@ -11,16 +11,16 @@ public sealed class KeeperPlaceTests : IDisposable
     [Fact]
     public void A_second_daemon_at_a_keeper_does_not_start_and_hears_what_to_do()
     {
-        using (KeeperPlace.Take(_directory, static _ => null))
+        using (KeeperDirectoryLock.Acquire(_directory, static _ => null))
         {
-            var refused = Assert.Throws<StartException>(() => KeeperPlace.Take(_directory, static _ => null));
+            var refused = Assert.Throws<StartException>(() => KeeperDirectoryLock.Acquire(_directory, static _ => null));
 
             Assert.Equal(ExitCode.BadState, refused.ExitCode);
             Assert.Contains($"serves another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
             Assert.Contains("--keeper-dir DIR", refused.Message, StringComparison.Ordinal);
         }
 
-        using var next = KeeperPlace.Take(_directory, static _ => null);
+        using var next = KeeperDirectoryLock.Acquire(_directory, static _ => null);
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);

@@ -15,31 +15,31 @@ public class KeeperPowerTests
     };
 
     private readonly HandTime _time = new();
-    private readonly Channel<KeeperCommand.Power> _sent = Channel.CreateUnbounded<KeeperCommand.Power>();
+    private readonly Channel<KeeperCommand.Fence> _sent = Channel.CreateUnbounded<KeeperCommand.Fence>();
 
     [Fact]
     public async Task An_answer_is_for_its_order_and_is_remembered()
     {
         var power = Connected();
-        var first = power.AskAsync(Machine, PowerAction.Status, CancellationToken.None);
-        var second = power.AskAsync(Machine, PowerAction.Off, CancellationToken.None);
+        var first = power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None);
+        var second = power.ExecuteAsync(Machine, PowerAction.Off, CancellationToken.None);
         var (asked, switched) = (await _sent.Reader.ReadAsync(), await _sent.Reader.ReadAsync());
-        power.Take(new KeeperEvent.Powered(switched.Number, PowerState.Off, "says off"));
-        Assert.Equal(new PowerReport(PowerState.Off, "says off", null), await second);
-        power.Take(new KeeperEvent.Powered(asked.Number, PowerState.Unknown, "does not answer", "fence_apc"));
+        power.HandleResponse(new KeeperEvent.FenceResult(switched.Number, PowerState.Off, "says off"));
+        Assert.Equal(new FenceDeviceResult(PowerState.Off, "says off", null), await second);
+        power.HandleResponse(new KeeperEvent.FenceResult(asked.Number, PowerState.Unknown, "does not answer", "fence_apc"));
 
         Assert.Equal((PowerAction.Status, PowerAction.Off), (asked.Action, switched.Action));
-        Assert.Equal(await first, power.LastOf("n2"));
-        Assert.Equal("fence_apc", (await first).Silent);
-        Assert.Equal(TimeSpan.Zero, power.SinceAnswer("n2"));
-        Assert.Null(power.SinceAnswer("n3"));
+        Assert.Equal(await first, power.GetLastResult("n2"));
+        Assert.Equal("fence_apc", (await first).UnresponsiveDevices);
+        Assert.Equal(TimeSpan.Zero, power.GetTimeSinceResponse("n2"));
+        Assert.Null(power.GetTimeSinceResponse("n3"));
     }
 
     [Fact]
     public async Task An_order_has_the_devices_of_the_file_and_an_end_of_its_own()
     {
         var before = LeasePage.Now;
-        var asking = Connected().AskAsync(Machine, PowerAction.Status, CancellationToken.None);
+        var asking = Connected().ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None);
         var order = await _sent.Reader.ReadAsync();
 
         var device = Assert.Single(Assert.Single(order.Levels));
@@ -52,24 +52,24 @@ public class KeeperPowerTests
     [Fact]
     public async Task A_keeper_that_is_not_there_lost_or_older_leaves_it_unknown_with_that_reason()
     {
-        var power = new KeeperPower(_time);
-        Assert.Equal("the keeper of this machine is not there", (await power.AskAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason);
+        var power = new KeeperFencingClient(_time);
+        Assert.Equal("the keeper of this machine is not there", (await power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason);
 
-        power.Begin(null);
-        Assert.Contains("Restart membership-keeper", (await power.AskAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason, StringComparison.Ordinal);
+        power.OnConnected(null);
+        Assert.Contains("Restart membership-keeper", (await power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason, StringComparison.Ordinal);
 
-        power.Begin(Send);
-        var lost = power.AskAsync(Machine, PowerAction.Status, CancellationToken.None);
+        power.OnConnected(Send);
+        var lost = power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None);
         await _sent.Reader.ReadAsync();
-        power.End();
-        Assert.Equal(new PowerReport(PowerState.Unknown, "the keeper of this machine was lost before it answered", null), await lost);
-        Assert.Null(power.LastOf("n2"));
+        power.OnDisconnected();
+        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the keeper of this machine was lost before it answered", null), await lost);
+        Assert.Null(power.GetLastResult("n2"));
     }
 
     [Fact]
     public async Task A_frozen_keeper_is_waited_for_no_longer_than_its_order_lasts()
     {
-        var asking = Connected().AskAsync(Machine, PowerAction.Off, CancellationToken.None);
+        var asking = Connected().ExecuteAsync(Machine, PowerAction.Off, CancellationToken.None);
         await _sent.Reader.ReadAsync();
         while (!asking.IsCompleted)
         {
@@ -77,15 +77,15 @@ public class KeeperPowerTests
             await Task.Yield();
         }
 
-        Assert.Equal(new PowerReport(PowerState.Unknown, "the keeper of this machine did not answer in time", null), await asking);
+        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the keeper of this machine did not answer in time", null), await asking);
     }
 
-    private KeeperPower Connected()
+    private KeeperFencingClient Connected()
     {
-        var power = new KeeperPower(_time);
-        power.Begin(Send);
+        var power = new KeeperFencingClient(_time);
+        power.OnConnected(Send);
         return power;
     }
 
-    private ValueTask<bool> Send(KeeperCommand command, CancellationToken cancellationToken) => ValueTask.FromResult(_sent.Writer.TryWrite((KeeperCommand.Power)command));
+    private ValueTask<bool> Send(KeeperCommand command, CancellationToken cancellationToken) => ValueTask.FromResult(_sent.Writer.TryWrite((KeeperCommand.Fence)command));
 }

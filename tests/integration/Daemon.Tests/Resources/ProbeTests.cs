@@ -11,39 +11,39 @@ public class ProbeTests
     [Fact]
     public void A_change_counts_when_it_is_there_twice_and_what_nobody_knows_changes_nothing()
     {
-        var record = new ProbeRecord();
+        var record = new ProbeFailureTracker();
 
-        Assert.True(record.Take([("a", true), ("b", false)]));
+        Assert.True(record.Update([("a", true), ("b", false)]));
         Assert.Equal(["a"], record.Failed);
-        Assert.False(record.Take([("a", null), ("b", null)]));
-        Assert.False(record.Take([("a", false), ("b", true)]));
-        Assert.False(record.Take([("a", null), ("b", null)]));
-        Assert.True(record.Take([("a", false), ("b", true)]));
+        Assert.False(record.Update([("a", null), ("b", null)]));
+        Assert.False(record.Update([("a", false), ("b", true)]));
+        Assert.False(record.Update([("a", null), ("b", null)]));
+        Assert.True(record.Update([("a", false), ("b", true)]));
         Assert.Equal(["b"], record.Failed);
-        Assert.True(record.Take([]));
+        Assert.True(record.Update([]));
     }
 
     [Fact]
     public async Task A_keeper_that_is_lost_or_not_there_leaves_the_answer_open()
     {
-        using var probes = new KeeperProbes(TimeProvider.System);
+        using var probes = new KeeperProbeClient(TimeProvider.System);
         var sent = new TaskCompletionSource<KeeperCommand.Probe>();
-        Assert.Null(await probes.SucceedsAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None));
+        Assert.Null(await probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None));
 
-        probes.Begin((command, _) =>
+        probes.OnConnected((command, _) =>
         {
             sent.TrySetResult((KeeperCommand.Probe)command);
             return ValueTask.FromResult(true);
         });
-        var first = probes.SucceedsAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
-        var second = probes.SucceedsAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
-        probes.Take(new KeeperEvent.Probed((await sent.Task).Number, true));
+        var first = probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
+        var second = probes.RunProbeAsync(Command, TimeSpan.FromMinutes(1), CancellationToken.None);
+        probes.HandleResponse(new KeeperEvent.ProbeResult((await sent.Task).Number, true));
         Assert.True(await first);
-        probes.End();
+        probes.OnDisconnected();
 
         Assert.Null(await second);
-        Assert.False(probes.IsOlder);
-        probes.Begin(null);
-        Assert.True(probes.IsOlder);
+        Assert.False(probes.IsUnsupported);
+        probes.OnConnected(null);
+        Assert.True(probes.IsUnsupported);
     }
 }

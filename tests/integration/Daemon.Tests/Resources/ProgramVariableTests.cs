@@ -13,7 +13,7 @@ public sealed class ProgramVariableTests
     [InlineData("""{"command":["/bin/web"],"environment":{"MEMBERSHIP_NODE":"mine"}}""", """{"MEMBERSHIP_NODE":"mine","MEMBERSHIP_RESOURCE":"web"}""")]
     public void A_program_learns_its_node_and_resource_and_the_configuration_has_the_last_word(string settings, string environment)
     {
-        var start = Assert.IsType<KeeperCommand.Start>(ProgramVariables.AddTo(new KeeperCommand.Start("web", 7, "process", settings, 100), "n2"));
+        var start = Assert.IsType<KeeperCommand.Start>(ResourceEnvironment.AddTo(new KeeperCommand.Start("web", 7, "process", settings, 100), "n2"));
 
         var told = JsonNode.Parse(start.Settings)!.AsObject();   // an object, as it was before
         Assert.Equal(environment, told["environment"]!.ToJsonString());   // every case expects one
@@ -26,6 +26,6 @@ public sealed class ProgramVariableTests
     {
         KeeperCommand[] orders = [new KeeperCommand.Start("ip", 7, "ip", """{"address":"10.0.0.1/24"}""", 100), new KeeperCommand.Stop("web", 7)];
 
-        Assert.All(orders, order => Assert.Same(order, ProgramVariables.AddTo(order, "n2")));
+        Assert.All(orders, order => Assert.Same(order, ResourceEnvironment.AddTo(order, "n2")));
     }
 }

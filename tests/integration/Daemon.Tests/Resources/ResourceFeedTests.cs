@@ -15,10 +15,10 @@ public sealed class ResourceFeedTests
         try
         {
             using var feed = new ResourceFeed(LeasePage.Create(file));
-            var orders = feed.TakeOrders();
-            FailoverState In(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new Place(era, 1) };
+            var orders = feed.ResetCommandQueue();
+            FailoverState In(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
 
-            foreach (var state in new[] { In(4), In(4), In(4, isPrimary: false), In(5), In(6, isPrimary: false) }) feed.Know(state);
+            foreach (var state in new[] { In(4), In(4), In(4, isPrimary: false), In(5), In(6, isPrimary: false) }) feed.AnnounceAddressesIfNewEra(state);
 
             Assert.True(orders.TryRead(out var first) && orders.TryRead(out _));
             Assert.IsType<KeeperCommand.Announce>(first);
@@ -36,7 +36,7 @@ public sealed class ResourceFeedTests
     public void A_start_says_whether_it_must_never_run_twice_for_the_watchdog_of_the_machine(bool isExclusive)
     {
         using var feed = new ResourceFeed(null);
-        var orders = feed.TakeOrders();
+        var orders = feed.ResetCommandQueue();
 
         feed.Start(new ResourceSpec("db", "process", "{}") { Exclusive = isExclusive }, 7);
 
@@ -57,7 +57,7 @@ public sealed class ResourceFeedTests
             feed.LeaseRenewed(10);
             Assert.Equal(5, page.Read());
 
-            feed.Extend();
+            feed.StartExtendingLease();
             Assert.Equal(10, page.Read());
             feed.LeaseRenewed(20);
             Assert.Equal(20, page.Read());

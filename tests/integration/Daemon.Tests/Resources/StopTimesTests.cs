@@ -11,7 +11,7 @@ public sealed class StopTimesTests
     {
         ResourceSpec[] specs = [Of("fs", 10), Of("db", 40, "fs"), Of("app", 30, "db"), Of("log", 5, "db"), Of("web", 60)];
 
-        Assert.Equal((TimeSpan.FromSeconds(80), TimeSpan.Zero), (StopTimes.OfAll(specs), StopTimes.OfAll([])));
+        Assert.Equal((TimeSpan.FromSeconds(80), TimeSpan.Zero), (StopTimes.GetWorstCase(specs), StopTimes.GetWorstCase([])));
 
         static ResourceSpec Of(string name, int seconds, string? with = null) => new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
     }

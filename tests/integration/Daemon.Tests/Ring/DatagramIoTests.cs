@@ -110,7 +110,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         stranger.SendTo(Bytes(10), pair.Peers[1].Links[0]);
         var received = pair.ReceiveAtSecond(1);
 
-        Assert.Equal(AddressBook.Nobody, Assert.Single(received).Position);
+        Assert.Equal(AddressBook.NoPeer, Assert.Single(received).Position);
         Assert.Equal(1, pair.Second.Counters[0].UnknownSource);
     }
 
@@ -181,7 +181,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         using var io = new DatagramIo(nodes, Options(peers, 0), null);
         io.Open(new Instant(0), reader);
-        var missing = Assert.IsType<RingHostFact.LinkNotBound>(reader.Facts.Single(fact => fact is RingHostFact.LinkNotBound));
+        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(reader.Facts.Single(fact => fact is RingHostEvent.LinkNotBound));
         occupant.Dispose();
         io.OnTick(new Instant(999_999_999), reader);
         Assert.False(io.Counters[1].IsBound);
@@ -189,7 +189,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         Assert.Equal((new LinkId(1), 98), (missing.Link, missing.Errno));
         Assert.True(io.Counters[1].IsBound);
-        Assert.Single(reader.Facts, fact => fact is RingHostFact.LinkBound);
+        Assert.Single(reader.Facts, fact => fact is RingHostEvent.LinkBound);
         Assert.Equal(Instant.Never, io.NextDeadline);
     }
 
@@ -216,8 +216,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         io.Open(new Instant(0), reader);
 
-        var missing = Assert.IsType<RingHostFact.LinkNotBound>(Assert.Single(reader.Facts));
-        Assert.Equal((99, "Cannot assign requested address"), (missing.Errno, missing.What));   // the log adds the number
+        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(Assert.Single(reader.Facts));
+        Assert.Equal((99, "Cannot assign requested address"), (missing.Errno, missing.ErrorText));   // the log adds the number
         Assert.Equal(new Instant(1_000_000_000), io.NextDeadline);
     }
 
@@ -262,11 +262,11 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
     private sealed record Datagram(int Position, byte[] Bytes);
 
-    private sealed class Recorder : IDatagramReader
+    private sealed class Recorder : IDatagramHandler
     {
         public List<Datagram> Received { get; } = [];
 
-        public List<RingHostFact> Facts { get; } = [];
+        public List<RingHostEvent> Facts { get; } = [];
 
         public int Batches { get; private set; }
 
@@ -280,10 +280,10 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         public void OnBatchEnd() => Batches++;
 
-        public void OnFact(RingHostFact fact) => Facts.Add(fact);
+        public void OnHostEvent(RingHostEvent hostEvent) => Facts.Add(hostEvent);
     }
 
-    private sealed class Counter : IDatagramReader
+    private sealed class Counter : IDatagramHandler
     {
         public int Count { get; set; }
 
@@ -293,7 +293,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         {
         }
 
-        public void OnFact(RingHostFact fact)
+        public void OnHostEvent(RingHostEvent hostEvent)
         {
         }
     }

@@ -7,7 +7,7 @@ namespace Membership.Daemon.Tests.Ring;
 public sealed class InputMeterTests
 {
     private readonly MonotonicClock _clock = new();
-    private readonly InputMeter _meter = new();
+    private readonly InputCpuMeter _meter = new();
 
     [Fact]
     public void An_input_that_works_is_measured_and_one_that_waits_as_long_is_not()

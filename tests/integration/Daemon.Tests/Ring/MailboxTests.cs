@@ -72,18 +72,18 @@ public sealed class MailboxTests
     public void What_is_urgent_and_came_between_the_turn_and_the_wait_prevents_the_wait(string what)
     {
         var mailbox = new Mailbox(64);
-        mailbox.BeginUrgent();
+        mailbox.AcknowledgeUrgentSignals();
 
         switch (what)
         {
             case "leave": mailbox.Leave(); break;
             case "stop": mailbox.Stop(); break;
-            case "reserved": mailbox.Reserved(7); break;
-            default: mailbox.ReservationFailed("full"); break;
+            case "reserved": mailbox.NotifyReserved(7); break;
+            default: mailbox.NotifyReservationFailed("full"); break;
         }
 
         Assert.False(mailbox.TryBeginWait(wantsSubmits: true));
-        mailbox.BeginUrgent();
+        mailbox.AcknowledgeUrgentSignals();
         Assert.True(mailbox.TryBeginWait(wantsSubmits: true));
     }
 
@@ -92,7 +92,7 @@ public sealed class MailboxTests
     {
         var mailbox = new Mailbox(64);
         var sink = new LastAnswer();
-        mailbox.Submits.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, Following: new byte[] { 0x12, 0, 0x12, 1, 7 }));
+        mailbox.Submits.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, FollowingPayloads: new byte[] { 0x12, 0, 0x12, 1, 7 }));
 
         mailbox.Close(new RingStoppedException("over"));
 
@@ -164,7 +164,7 @@ public sealed class MailboxTests
         if (!mailbox.TryBeginWait(wantsSubmits)) return;
         poll.Wait(nanoseconds);
         mailbox.EndWait();
-        if (poll.Returned(0) != 0) mailbox.ClearWake();
+        if (poll.GetReadyEvents(0) != 0) mailbox.ClearWake();
     }
 
     private static bool IsWoken(Mailbox mailbox, PollSet poll)
@@ -172,13 +172,13 @@ public sealed class MailboxTests
         poll.Clear();
         poll.Add(mailbox.Descriptor, Libc.PollIn);
         poll.Wait(0);
-        return poll.Returned(0) != 0;
+        return poll.GetReadyEvents(0) != 0;
     }
 
     private sealed class LastAnswer : ISubmitSink
     {
         public (ulong, GroupStatus) Answer { get; private set; }
 
-        public void Submitted(ulong tag, SendResult result, bool isLast) => Answer = (tag, result.Status);
+        public void OnSubmitResult(ulong tag, SendResult result, bool isLast) => Answer = (tag, result.Status);
     }
 }

@@ -36,7 +36,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         Assert.Equal(order.Length, order.Distinct().Count());
         Assert.All(cluster.All, node => Assert.Equal(PerNode, node.Sink.Accepted));
 
-        var stopped = cluster.All[2].Host.Clock.Absolute(cluster.All[2].Host.Clock.Now);
+        var stopped = cluster.All[2].Host.Clock.ToMonotonicNanoseconds(cluster.All[2].Host.Clock.Now);
         await cluster.All[2].Host.DisposeAsync();
         await cluster.UntilAsync(() => cluster.All[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two left");
         foreach (var node in cluster.All[..2])
@@ -84,7 +84,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         await using var cluster = new TestCluster(1);
         await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
-        await cluster.All[0].Host.ActAsync(
+        await cluster.All[0].Host.InvokeAsync(
             loop =>
             {
                 loop.Node.JoinGroup(loop.Now, 1, 1, "a", loop);
@@ -93,7 +93,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
             CancellationToken.None);
         await cluster.All[0].Host.QueryAsync(_ => true, CancellationToken.None);   // what is told of the other has been told
 
-        var slow = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostFact.SlowInput>());
+        var slow = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostEvent.SlowInput>());
         Assert.StartsWith("join-group", slow.Input, StringComparison.Ordinal);
     }
 
@@ -171,7 +171,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         async Task<double> TurnsAsync()
         {
-            var all = await Task.WhenAll(cluster.All.Select(node => node.Host.QueryAsync(view => view.Turns, CancellationToken.None)));
+            var all = await Task.WhenAll(cluster.All.Select(node => node.Host.QueryAsync(view => view.Iterations, CancellationToken.None)));
             return all.Average();
         }
     }
@@ -207,7 +207,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         }
 
         Task<(long Bytes, long Turns)> AllocatedAsync() =>
-            cluster.All[0].Host.QueryAsync(view => (GC.GetAllocatedBytesForCurrentThread(), view.Turns), CancellationToken.None);
+            cluster.All[0].Host.QueryAsync(view => (GC.GetAllocatedBytesForCurrentThread(), view.Iterations), CancellationToken.None);
     }
 
     [Fact]
@@ -262,7 +262,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
             foreach (var node in cluster.All) await ReplaceAsync(node.Host, keys).WaitAsync(Limit);
         }
 
-        static Task ReplaceAsync(RingHost host, IReadOnlyList<ClusterKey> keys) => host.ActAsync(loop => loop.Node.ReplaceKeys(loop.Now, keys, loop), CancellationToken.None);
+        static Task ReplaceAsync(RingHost host, IReadOnlyList<ClusterKey> keys) => host.InvokeAsync(loop => loop.Node.ReplaceKeys(loop.Now, keys, loop), CancellationToken.None);
     }
 
     [Fact]
@@ -271,9 +271,9 @@ public sealed class RingHostTests(ITestOutputHelper output)
         await using var cluster = new TestCluster(3, started: 1);
         await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
-        var turns = await cluster.All[0].Host.QueryAsync(view => view.Turns, CancellationToken.None);
+        var turns = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None);
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
-        turns = await cluster.All[0].Host.QueryAsync(view => view.Turns, CancellationToken.None) - turns;
+        turns = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None) - turns;
 
         output.WriteLine($"{turns / 2} turns per second");
         Assert.InRange(turns, 0, 400);
@@ -287,7 +287,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var nice = await cluster.All[0].Host.QueryAsync(_ => Libc.GetNice(), CancellationToken.None);
 
-        var told = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostFact.Priority>());
+        var told = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostEvent.Priority>());
         output.WriteLine(told.ToString());
         Assert.Equal(told.Nice, nice);
         Assert.Equal(told.Errno == 0, nice == -15);
@@ -359,7 +359,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
                 LinkDown = TimeSpan.FromMilliseconds(600),
             };
             var totem = new TotemOptions { Nodes = nodes, Self = id };
-            var start = new NodeStart(links, totem, new QuorumOptions { Self = id, Voters = [.. peers.Select(peer => new Voter(peer.Node, 1))] }, null, new CpgOptions { Self = id }, new BootId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64()), 0, 1024, id.Value);
+            var start = new NodeStartOptions(links, totem, new QuorumOptions { Self = id, Voters = [.. peers.Select(peer => new Voter(peer.Node, 1))] }, null, new CpgOptions { Self = id }, new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64()), 0, 1024, id.Value);
             var options = new RingHostOptions { Peers = peers, Self = id, AllowFaultInjection = faults, SubmitCapacity = submitCapacity };
             Host = RingHost.Start(options, start, new AesGcmSuite(), Observer, reservations);
         }
@@ -389,7 +389,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public int Accepted => Volatile.Read(ref _accepted);
 
-        public void Submitted(ulong tag, SendResult result, bool isLast)
+        public void OnSubmitResult(ulong tag, SendResult result, bool isLast)
         {
             if (result.Status is GroupStatus.Accepted) Interlocked.Increment(ref _accepted);
         }
@@ -414,7 +414,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public ConcurrentQueue<(RingId, Seq, int, NodeId, ulong)> Delivered { get; } = new();
 
-        public ConcurrentQueue<RingHostFact> HostFacts { get; } = new();
+        public ConcurrentQueue<RingHostEvent> HostFacts { get; } = new();
 
         public int[] Members => _members;
 
@@ -434,7 +434,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public Func<TimeSpan, TimeSpan>? OnStandBack { get; set; }
 
-        public TimeSpan StandBack(TimeSpan max) => OnStandBack?.Invoke(max) ?? TimeSpan.Zero;
+        public TimeSpan GetBackpressurePause(TimeSpan max) => OnStandBack?.Invoke(max) ?? TimeSpan.Zero;
 
         public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
         {
@@ -447,21 +447,21 @@ public sealed class RingHostTests(ITestOutputHelper output)
         public void InstallView(View view)
         {
             Note();
-            Volatile.Write(ref _viewAt, _clock.Absolute(_clock.Now));
+            Volatile.Write(ref _viewAt, _clock.ToMonotonicNanoseconds(_clock.Now));
             if (!view.Transitional) _members = [.. view.Members.Select(member => (int)member.Node.Value)];
         }
 
-        public void Failed(ulong counter) => Note();
+        public void MessageFailed(ulong counter) => Note();
 
-        public void Fact(NodeFact fact) => Note();
+        public void LogEvent(NodeLogEvent nodeEvent) => Note();
 
-        public void HostFact(RingHostFact fact)
+        public void OnHostEvent(RingHostEvent hostEvent)
         {
-            HostFacts.Enqueue(fact);
+            HostFacts.Enqueue(hostEvent);
             Note();
         }
 
-        public void BatchEnd()
+        public void OnBatchEnd()
         {
         }
 

@@ -18,7 +18,7 @@ public sealed class RingSocketsTests
         using var five = new End(5, [Peer(5, one), Peer(7, other)]);
         using var seven = new End(7, five.Peers);
         five.Ports.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => five.Ports.Established == NodeSet.Of(1), () => five.Turn(seven));
+        DatagramIoTests.Until(() => five.Ports.EstablishedTripwires == NodeSet.Of(1), () => five.Turn(seven));
         seven.Turn();   // takes what has connected
 
         RingPeer[] more = [Peer(3, one), five.Peers[0], five.Peers[1], Peer(9, other)];
@@ -29,7 +29,7 @@ public sealed class RingSocketsTests
         seven.Ports.Transmit(A, NodeSet.Of(1), [4], 1);
         DatagramIoTests.Until(() => five.Received.Count + seven.Received.Count == 2, () => five.Turn(seven));
 
-        Assert.Equal(NodeSet.Of(2), five.Ports.Established);
+        Assert.Equal(NodeSet.Of(2), five.Ports.EstablishedTripwires);
         Assert.Equal((2, 1), (Assert.Single(five.Received), Assert.Single(seven.Received)));
     }
 
@@ -40,7 +40,7 @@ public sealed class RingSocketsTests
         using var seven = new End(7, five.Peers);
         five.Ports.SetNeighbours(default, NodeSet.Of(1));
         seven.Ports.SetNeighbours(default, NodeSet.Of(0));
-        DatagramIoTests.Until(() => five.Ports.Established == NodeSet.Of(1) && seven.Ports.Established == NodeSet.Of(0), () => five.Turn(seven));
+        DatagramIoTests.Until(() => five.Ports.EstablishedTripwires == NodeSet.Of(1) && seven.Ports.EstablishedTripwires == NodeSet.Of(0), () => five.Turn(seven));
 
         five.Reconfigure([five.Peers[0], five.Peers[2]]);
         seven.Ports.Transmit(A, NodeSet.Of(0), [4], 1);
@@ -52,9 +52,9 @@ public sealed class RingSocketsTests
         });
 
         Assert.Equal(NodeSet.Of(0), closed);
-        Assert.Equal(NodeSet.Empty, five.Ports.Established);
+        Assert.Equal(NodeSet.Empty, five.Ports.EstablishedTripwires);
         Assert.Equal(Instant.Never, five.Ports.NextDeadline);
-        Assert.Equal(AddressBook.Nobody, Assert.Single(five.Received));
+        Assert.Equal(AddressBook.NoPeer, Assert.Single(five.Received));
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class RingSocketsTests
 
         five.Reconfigure(all);
         five.Ports.SetNeighbours(default, NodeSet.Of(2));
-        DatagramIoTests.Until(() => five.Ports.Established == NodeSet.Of(2), () => five.Turn(seven));
+        DatagramIoTests.Until(() => five.Ports.EstablishedTripwires == NodeSet.Of(2), () => five.Turn(seven));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class RingSocketsTests
         five.Reconfigure([Peer(5, "127.0.0.4"), five.Peers[1]]);
         five.Ports.SetNeighbours(default, NodeSet.Of(1));
 
-        DatagramIoTests.Until(() => seven.Ports.Established == NodeSet.Of(0), () => five.Turn(seven));   // recognised by the address it called from
+        DatagramIoTests.Until(() => seven.Ports.EstablishedTripwires == NodeSet.Of(0), () => five.Turn(seven));   // recognised by the address it called from
     }
 
     [Fact]
@@ -88,16 +88,16 @@ public sealed class RingSocketsTests
         faults.Set([new FaultRule(new NodeId(7), null, FaultDirection.Out, 1)]);
 
         faults.Reconfigure(new NodeTable([new NodeId(3), new NodeId(5), new NodeId(7)]));
-        Assert.Equal([false, false, true], Enumerable.Range(0, 3).Select(position => faults.Drops(A, position, FaultDirection.Out)));
+        Assert.Equal([false, false, true], Enumerable.Range(0, 3).Select(position => faults.ShouldDrop(A, position, FaultDirection.Out)));
         faults.Reconfigure(new NodeTable([new NodeId(3), new NodeId(5)]));
-        Assert.Equal([false, false], Enumerable.Range(0, 2).Select(position => faults.Drops(A, position, FaultDirection.Out)));
+        Assert.Equal([false, false], Enumerable.Range(0, 2).Select(position => faults.ShouldDrop(A, position, FaultDirection.Out)));
         faults.Reconfigure(new NodeTable([new NodeId(5), new NodeId(7)]));
-        Assert.True(faults.Drops(A, 1, FaultDirection.Out));
+        Assert.True(faults.ShouldDrop(A, 1, FaultDirection.Out));
     }
 
     private static RingPeer Peer(int id, string address) => new(new NodeId((ushort)id), [FreePorts.Next(IPAddress.Parse(address))]);
 
-    private sealed class End : IDatagramReader, IDisposable
+    private sealed class End : IDatagramHandler, IDisposable
     {
         public End(int id, RingPeer[] peers)
         {
@@ -119,9 +119,9 @@ public sealed class RingSocketsTests
         public NodeSet Turn()
         {
             Ports.OnTick(default, this);
-            Ports.Wait(wake: -1, 1_000_000);
+            Ports.Wait(wakeDescriptor: -1, 1_000_000);
             Ports.Receive(this);
-            return Ports.CollectClosed(default);
+            return Ports.CollectClosedTripwires(default);
         }
 
         public NodeSet Turn(End other) => Turn() | other.Turn();
@@ -132,7 +132,7 @@ public sealed class RingSocketsTests
         {
         }
 
-        public void OnFact(RingHostFact fact) => Assert.IsType<RingHostFact.SmallSocketBuffer>(fact);
+        public void OnHostEvent(RingHostEvent hostEvent) => Assert.IsType<RingHostEvent.SmallSocketBuffer>(hostEvent);
 
         public void Dispose() => Ports.Dispose();
     }

@@ -85,7 +85,7 @@ public sealed partial class SegmentationTests
     [LibraryImport("libc", EntryPoint = "unshare", SetLastError = true)]
     private static partial int Unshare(int flags);
 
-    private sealed class Ends : IDatagramReader, IDisposable
+    private sealed class Ends : IDatagramHandler, IDisposable
     {
         private readonly DatagramIo _second;
         private readonly List<int> _lengths = [];
@@ -122,7 +122,7 @@ public sealed partial class SegmentationTests
         {
         }
 
-        public void OnFact(RingHostFact fact)
+        public void OnHostEvent(RingHostEvent hostEvent)
         {
         }
 

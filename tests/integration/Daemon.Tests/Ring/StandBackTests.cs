@@ -22,7 +22,7 @@ public sealed class StandBackTests
             LinkDown = TimeSpan.FromMilliseconds(linkDownMs),
         };
 
-        var longest = RingLoop.StandBackMax(timing);
+        var longest = RingLoop.ComputeMaxBackpressurePause(timing);
 
         Assert.Equal(expectedMs, longest.TotalMilliseconds, 3);   // a TimeSpan has ticks of 100 ns
         Assert.InRange(longest * nodes, TimeSpan.Zero, timing.Token / 4);

@@ -128,7 +128,7 @@ public sealed class TripwireTests
         return socket;
     }
 
-    private sealed class End : IDatagramReader, IDisposable
+    private sealed class End : IDatagramHandler, IDisposable
     {
         private readonly AddressBook[] _books;
         private readonly PollSet _poll = new(1);
@@ -160,7 +160,7 @@ public sealed class TripwireTests
             _poll.Clear();
             var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(1_000_000);
-            return _poll.Returned(place) != 0 ? Wires.Collect(Now) : NodeSet.Empty;
+            return _poll.GetReadyEvents(place) != 0 ? Wires.CollectClosed(Now) : NodeSet.Empty;
         }
 
         /// <summary>The loop would be woken at once.</summary>
@@ -169,7 +169,7 @@ public sealed class TripwireTests
             _poll.Clear();
             var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(0);
-            return _poll.Returned(place) != 0;
+            return _poll.GetReadyEvents(place) != 0;
         }
 
         public NodeSet Turn(End other)
@@ -186,7 +186,7 @@ public sealed class TripwireTests
         {
         }
 
-        public void OnFact(RingHostFact fact) => Assert.Fail(fact.ToString());
+        public void OnHostEvent(RingHostEvent hostEvent) => Assert.Fail(hostEvent.ToString());
 
         public void Dispose()
         {

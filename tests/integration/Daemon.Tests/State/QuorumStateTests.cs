@@ -8,9 +8,9 @@ namespace Membership.Daemon.Tests.State;
 /// <summary>What quorum agreed to survives a restart and the loss of either file, and is never guessed.</summary>
 public sealed class QuorumStateTests
 {
-    private static readonly QuorumTerms Terms = new(4, [new Voter(new NodeId(2), 3)], [new NodeId(5)], 6, [new NodeId(1)]);
+    private static readonly VotingConfiguration Terms = new(4, [new Voter(new NodeId(2), 3)], [new NodeId(5)], 6, [new NodeId(1)]);
 
-    private static QuorumRecord Record(ulong epoch) => new(epoch, [new NodeId(1), new NodeId(2)], Terms, [Terms with { Counter = 5, Out = [] }], 7);
+    private static QuorumRecord Record(ulong epoch) => new(epoch, [new NodeId(1), new NodeId(2)], Terms, [Terms with { Number = 5, Excluded = [] }], 7);
 
     private static void Persist(TemporaryState temporary, params ulong[] epochs)
     {
@@ -40,7 +40,7 @@ public sealed class QuorumStateTests
         {
             var sink = new Sink();
             var record = Record(9);
-            state.Persist(record with { Terms = record.Terms with { RulesNumber = QuorumOptions.NewestRules + 1 } }, sink);
+            state.Persist(record with { Voting = record.Voting with { ProtocolVersion = QuorumOptions.NewestRules + 1 } }, sink);
         }
 
         var refused = Assert.Throws<StateException>(() => StateDirectory.Open(temporary.Path, acceptNewIdentity: false));

@@ -44,7 +44,7 @@ public sealed class StateDirectoryTests
         using (var state = temporary.Open())
         {
             state.Request(5000, new Sink());
-            state.GiveBack(4008);
+            state.ReleaseUnusedSequences(4008);
         }
 
         Assert.Equal(4008UL, temporary.SequenceAfterStart());

@@ -34,7 +34,7 @@ public sealed class ClientCutTests
         await watching.WaitAsync(TestDaemons.Limit);
 
         Assert.Contains("too slow", watch.Last.Cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(1, daemons[0].Groups.Clients.Cut);
+        Assert.Equal(1, daemons[0].Groups.Clients.DisconnectedAsSlow);
         Assert.Equal(
             ["client unknown is cut off from its watch of group g: the reader was too slow: what it should read next is overwritten. It can watch again after the position it was told, for 30 s. See what keeps it from reading"],
             daemons[0].Log.Of(6018));
@@ -76,28 +76,28 @@ public sealed class ClientCutTests
 
         for (var step = 0; step < 4; step++)
         {
-            time.Pass(GroupSession.StallMax - TimeSpan.FromSeconds(1));
+            time.Pass(GroupSession.StallTimeout - TimeSpan.FromSeconds(1));
             await slow.AskAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)read.CalculateSize() } });
             read = await slow.NextAsync(Proto.GroupEvent.EventOneofCase.Message);
         }
 
-        Assert.Equal(0, daemons[0].Groups.Clients.Cut);
+        Assert.Equal(0, daemons[0].Groups.Clients.DisconnectedAsSlow);
     }
 
     [Fact]
     public async Task Clients_that_are_cut_off_again_and_again_are_a_few_lines()
     {
         var (log, time) = (new RecordingLog(), new HandTime());
-        var cuts = new ClientCuts(log, time);
-        using var open = new StreamGate(1, "tests are run by").Enter();
+        var cuts = new SlowClientLog(log, time);
+        using var open = new StreamLimiter(1, "tests are run by").Enter();
         using var ended = new CancellationTokenSource();
         await ended.CancelAsync();
 
-        for (var i = 0; i < 100; i++) cuts.Add(open, "pid:1", "its session", "It did not read.", "It has to join again");
-        for (var i = 0; i < 100; i++) cuts.Add(open, $"pid:{i + 2}", "its session", "It did not read.", "It has to join again");
+        for (var i = 0; i < 100; i++) cuts.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");
+        for (var i = 0; i < 100; i++) cuts.RecordDisconnect(open, $"pid:{i + 2}", "its session", "It did not read.", "It has to join again");
         await cuts.RunAsync(ended.Token);
 
-        Assert.Equal(LineFolding.LinesPerSecondMax, log.Of(6018).Count);
+        Assert.Equal(LogRateLimiter.LinesPerSecondMax, log.Of(6018).Count);
         Assert.Equal(["client cut off again: pid:1 from its session (x 99 in 10 s)"], log.Of(6019));
         Assert.StartsWith("91 clients", Assert.Single(log.Of(6020)), StringComparison.Ordinal);
     }
@@ -105,9 +105,9 @@ public sealed class ClientCutTests
     [Fact]
     public void Many_groups_of_a_client_are_counted_not_named()
     {
-        Assert.Equal("no group", ClientCuts.Name([]));
-        Assert.Equal("a, b", ClientCuts.Name(["b", "a"]));
-        Assert.Equal("g10, g11, g12, g13, g14, g15, g16, g17 and 12 more", ClientCuts.Name([.. Enumerable.Range(10, 20).Select(i => $"g{i}")]));
+        Assert.Equal("no group", SlowClientLog.FormatGroupList([]));
+        Assert.Equal("a, b", SlowClientLog.FormatGroupList(["b", "a"]));
+        Assert.Equal("g10, g11, g12, g13, g14, g15, g16, g17 and 12 more", SlowClientLog.FormatGroupList([.. Enumerable.Range(10, 20).Select(i => $"g{i}")]));
     }
 
     [Fact]
@@ -115,17 +115,17 @@ public sealed class ClientCutTests
     {
         await using var node = await OneNode.StartAsync();
         var time = new HandTime();
-        var cuts = new ClientCuts(new RecordingLog(), time);
-        node.Counters.Clients = () => new ClientsNow(0, 0, 0, 1, cuts.Since);
-        using var open = new StreamGate(1, "tests are run by").Enter();
-        Assert.Null(cuts.Since);
-        cuts.Add(open, "pid:1", "its session", "It did not read.", "It has to join again");
-        var now = HealthChecks.Find(await node.Source.TakeAsync(CancellationToken.None), HealthNames.ClientsSlow);
+        var cuts = new SlowClientLog(new RecordingLog(), time);
+        node.Counters.Clients = () => new ClientStreamStats(0, 0, 0, 1, cuts.SinceLastDisconnect);
+        using var open = new StreamLimiter(1, "tests are run by").Enter();
+        Assert.Null(cuts.SinceLastDisconnect);
+        cuts.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");
+        var now = HealthChecks.Evaluate(await node.Source.TakeSnapshotAsync(CancellationToken.None), HealthNames.ClientsSlow);
 
         time.Pass(TimeSpan.FromHours(1));
-        var later = HealthChecks.Find(await node.Source.TakeAsync(CancellationToken.None), HealthNames.ClientsSlow);
+        var later = HealthChecks.Evaluate(await node.Source.TakeSnapshotAsync(CancellationToken.None), HealthNames.ClientsSlow);
 
-        Assert.Equal(TimeSpan.FromHours(1), cuts.Since);
+        Assert.Equal(TimeSpan.FromHours(1), cuts.SinceLastDisconnect);
         Assert.Equal((false, true), (now.IsHealthy, later.IsHealthy));
     }
 

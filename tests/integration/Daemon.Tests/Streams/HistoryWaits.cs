@@ -6,7 +6,7 @@ namespace Membership.Daemon.Tests.Streams;
 internal static class HistoryWaits
 {
     /// <summary>Waits until something holds. The revision is read before the condition is: what comes between the two may be the last entry for ever.</summary>
-    public static async Task UntilAsync<T>(this History<T> history, Func<bool> holds, TimeSpan within)
+    public static async Task UntilAsync<T>(this RevisionHistory<T> history, Func<bool> holds, TimeSpan within)
         where T : class, IRevisioned
     {
         using var limit = new CancellationTokenSource(within);

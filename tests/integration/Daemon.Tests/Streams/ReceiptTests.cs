@@ -17,13 +17,13 @@ public sealed class ReceiptTests
     public async Task Receipts_come_in_order_of_submission_whatever_the_order_of_the_answers()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 3; i++) window.Submitted(await window.TakeAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 3; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
 
-        _table.Delivered(Delivery(2), 20);
+        _table.OnDelivered(Delivery(2), 20);
         Assert.Empty(Drained(window));
-        _table.Delivered(Delivery(1), 10);
+        _table.OnDelivered(Delivery(1), 10);
         Assert.Equal([1UL, 2UL], Drained(window).Select(r => r.Counter));
-        _table.Failed(3, 30);
+        _table.OnNeverOrdered(3, 30);
 
         var last = Assert.Single(Drained(window));
         Assert.Equal((3UL, true), (last.Counter, last.Failure.Contains("left the cluster", StringComparison.Ordinal)));
@@ -34,7 +34,7 @@ public sealed class ReceiptTests
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
 
-        window.Submitted(await window.TakeAsync(default), new SendResult(GroupStatus.TooLarge, 0));
+        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.TooLarge, 0));
 
         var receipt = Assert.Single(Drained(window));
         Assert.Equal(0UL, receipt.Counter);
@@ -45,11 +45,11 @@ public sealed class ReceiptTests
     public async Task A_full_window_makes_the_client_wait_until_receipts_are_taken()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < ReceiptWindow.Capacity; i++) window.Submitted(await window.TakeAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < ReceiptWindow.Capacity; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
 
-        var waiting = window.TakeAsync(default).AsTask();
+        var waiting = window.ReserveAsync(default).AsTask();
         Assert.False(waiting.IsCompleted);
-        _table.Delivered(Delivery(1), 1);
+        _table.OnDelivered(Delivery(1), 1);
         Assert.False(waiting.IsCompleted);
         Assert.Single(Drained(window));
 
@@ -60,10 +60,10 @@ public sealed class ReceiptTests
     public async Task A_message_delivered_inside_its_own_submit_keeps_its_receipt()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        var tag = await window.TakeAsync(default);
+        var tag = await window.ReserveAsync(default);
 
-        _table.Delivered(Delivery(1), 5);
-        window.Submitted(tag, new SendResult(GroupStatus.Accepted, 1));
+        _table.OnDelivered(Delivery(1), 5);
+        window.OnSubmitResult(tag, new SendResult(GroupStatus.Accepted, 1));
 
         Assert.Equal(1UL, Assert.Single(Drained(window)).Counter);
     }
@@ -72,11 +72,11 @@ public sealed class ReceiptTests
     public async Task Messages_far_apart_by_counter_do_not_take_each_others_place()
     {
         var (one, other) = (new ReceiptWindow(_table, new BatchSignal()), new ReceiptWindow(_table, new BatchSignal()));
-        one.Submitted(await one.TakeAsync(default), new SendResult(GroupStatus.Accepted, 1));
-        other.Submitted(await other.TakeAsync(default), new SendResult(GroupStatus.Accepted, 1 + 4096 * 3));
+        one.OnSubmitResult(await one.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
+        other.OnSubmitResult(await other.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1 + 4096 * 3));
 
-        _table.Delivered(Delivery(1 + 4096 * 3), 2);
-        _table.Delivered(Delivery(1), 3);
+        _table.OnDelivered(Delivery(1 + 4096 * 3), 2);
+        _table.OnDelivered(Delivery(1), 3);
 
         Assert.Equal(1UL, Assert.Single(Drained(one)).Counter);
         Assert.Equal(1UL + 4096 * 3, Assert.Single(Drained(other)).Counter);
@@ -86,7 +86,7 @@ public sealed class ReceiptTests
     public async Task When_the_daemon_stops_everything_that_waits_is_answered_and_the_stream_ends()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        window.Submitted(await window.TakeAsync(default), new SendResult(GroupStatus.Accepted, 1));
+        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
         window.Complete();
 
         _table.FailAll("the daemon stopped", 9);
@@ -103,14 +103,14 @@ public sealed class ReceiptTests
         foreach (var status in new[] { GroupStatus.Accepted, GroupStatus.TooLarge, GroupStatus.Accepted })
         {
             var counter = status == GroupStatus.Accepted ? 7UL : 0;
-            window.Submitted(await window.TakeAsync(default), new SendResult(status, counter));
-            if (counter > 0) _table.Delivered(Delivery(counter), 10);
+            window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(status, counter));
+            if (counter > 0) _table.OnDelivered(Delivery(counter), 10);
 
             encoder.Add(window);
 
             var expected = counter > 0
                 ? new Proto.Receipt { Counter = 7, RingId = Ring.ToString(), Seq = 7, TNs = 10 }
-                : new Proto.Receipt { Failure = _table.TooLarge };
+                : new Proto.Receipt { Failure = _table.TooLargeText };
             Assert.Equal(expected, Assert.Single(Proto.MulticastResponse.Parser.ParseFrom(encoder.Response.Span).Receipts));
             encoder.Clear();
         }
@@ -120,13 +120,13 @@ public sealed class ReceiptTests
     public async Task When_the_node_leaves_a_message_is_never_ordered_or_ordered_with_an_outcome_that_is_not_known_here()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 2; i++) window.Submitted(await window.TakeAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 2; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
 
-        _table.Failed(2, 8);
-        _table.Left(9);
+        _table.OnNeverOrdered(2, 8);
+        _table.OnNodeLeft(9);
 
         var receipts = Drained(window);
-        Assert.Equal([(1UL, ReceiptTable.OrderedElsewhere), (2UL, ReceiptTable.NeverOrdered)], receipts.Select(r => (r.Counter, r.Failure)));
+        Assert.Equal([(1UL, ReceiptTable.OrderedButUndeliveredText), (2UL, ReceiptTable.NeverOrderedText)], receipts.Select(r => (r.Counter, r.Failure)));
     }
 
     private static List<Proto.Receipt> Drained(ReceiptWindow window)

@@ -12,9 +12,9 @@ public sealed class SessionLaneTests
     public async Task A_large_request_that_the_ring_thread_receives_in_full_is_not_waited_for_again()
     {
         using var client = new ScriptedConnection();
-        var lengths = new LaneRequests<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
-        using var lane = new SessionLane<string>(client, 1 << 20, lengths);
-        var last = Framed(LaneOffer.SmallBytes - 1);
+        var lengths = new FastPathRequestFormat<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
+        using var lane = new FastPathConnection<string>(client, 1 << 20, lengths);
+        var last = Framed(FastPathOffer.RingThreadIoBytesMax - 1);
         client.Arrive([.. Framed(33_000), .. Framed(1), .. last[..3]]);   // the first one enlarges the buffer
         for (var request = 0; request < 2; request++) Assert.True(await lane.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
         var next = lane.MoveNext(CancellationToken.None);
@@ -46,16 +46,16 @@ public sealed class SessionLaneTests
             Interlocked.Exchange(ref _waiting, null)?.OnReadable();
         }
 
-        public int? Receive(Span<byte> into)
+        public int? Receive(Span<byte> buffer)
         {
             if (_unread.IsEmpty) return null;
-            var count = Math.Min(into.Length, _unread.Length);
-            _unread.Span[..count].CopyTo(into);
+            var count = Math.Min(buffer.Length, _unread.Length);
+            _unread.Span[..count].CopyTo(buffer);
             _unread = _unread[count..];
             return count;
         }
 
-        public void Await(IRingClient client)
+        public void NotifyWhenReadable(IRingClient client)
         {
             if (_unread.IsEmpty) _waiting = client;
             else client.OnReadable();

@@ -65,7 +65,7 @@ public sealed partial class MetricTests
     public void Every_promised_metric_is_there_under_its_name_kind_and_unit()
     {
         Assert.All(Promised, promised => Assert.Contains(MetricTable.All, metric => (metric.Name, metric.Kind, metric.Unit) == promised));
-        Assert.Equal(MetricTable.All.Count, MetricTable.All.Select(PrometheusText.NameOf).Distinct().Count());
+        Assert.Equal(MetricTable.All.Count, MetricTable.All.Select(PrometheusText.GetPrometheusName).Distinct().Count());
         Assert.All(MetricTable.All, metric => Assert.Matches("^[a-z]+(\\.[a-z_]+)+$", metric.Name));
     }
 
@@ -123,7 +123,7 @@ public sealed partial class MetricTests
         await using var node = await OneNode.StartAsync();
         var histogram = new DurationHistogram();
         foreach (var nanoseconds in (long[])[40_000, 60_000, 70_000, 3_000_000, 20_000_000_000]) histogram.Add(nanoseconds);
-        Metric metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Of(histogram.Read())]);
+        Metric metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.Read())]);
         using var bridge = new MeterBridge([metric, .. MetricTable.All], node.Source);
         List<double> recorded = [];
         HashSet<string> seen = [];
@@ -139,14 +139,14 @@ public sealed partial class MetricTests
         });
         listener.Start();
 
-        var snapshot = await node.Source.TakeAsync(CancellationToken.None);
-        bridge.Feed(snapshot!);   // the ring thread answers
+        var snapshot = await node.Source.TakeSnapshotAsync(CancellationToken.None);
+        bridge.RecordNewMeasurements(snapshot!);   // the ring thread answers
         histogram.Add(80_000);
-        bridge.Feed(snapshot!);
+        bridge.RecordNewMeasurements(snapshot!);
         listener.RecordObservableInstruments();
 
         Assert.Equal([40e-6, 65e-6, 65e-6, 3e-3, 20, 80e-6], recorded.Select(value => Math.Round(value, 9)));
-        Assert.Empty(MetricTable.All.Where(m => m is { IsOfRuntime: false, Kind: not MetricKind.Histogram } && m.Read(snapshot!).Any()).Select(m => m.Name).Except(seen));
+        Assert.Empty(MetricTable.All.Where(m => m is { IsProvidedByRuntime: false, Kind: not MetricKind.Histogram } && m.Read(snapshot!).Any()).Select(m => m.Name).Except(seen));
     }
 
     [Fact]
@@ -174,13 +174,13 @@ public sealed partial class MetricTests
         var metrics = new RingMetrics(self);
         ViewMember one = new(self, 1), two = new(new NodeId(2), 2), three = new(new NodeId(3), 3), twoAgain = new(new NodeId(2), 22);
         var now = new Instant(0);
-        void Install(ViewMember[] members, params ViewMember[] joined) => metrics.ViewInstalled(
+        void Install(ViewMember[] members, params ViewMember[] joined) => metrics.RecordViewInstalled(
             new View(ViewId.Regular(new RingId(self, 1, 1)), members, null, joined, []), now += TimeSpan.FromSeconds(1));
         Install([one], one);
         Install([one, two], two);
         Install([one, twoAgain], twoAgain);
         Install([one, twoAgain, three], three);
-        metrics.Fact(new Membership.Node.NodeFact.Peer(three.Node, default, PeerState.Dead, PeerReason.Left), now);
+        metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Peer(three.Node, default, PeerState.Dead, PeerReason.Left), now);
         Install([one, twoAgain]);
         Install([one, twoAgain]);
         Install([one, twoAgain, three, new(new NodeId(4), 4)], three, new ViewMember(new NodeId(4), 4));
@@ -199,7 +199,7 @@ public sealed partial class MetricTests
     {
         var metrics = new RingMetrics(new NodeId(1));
         var now = new Instant(0);
-        for (var stall = 0; stall < 10; stall++) metrics.Fact(new Membership.Node.NodeFact.Ring(new TotemFact.Stalled(TimeSpan.FromMilliseconds(300), false)), now);
+        for (var stall = 0; stall < 10; stall++) metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Ring(new TotemLogEvent.Stalled(TimeSpan.FromMilliseconds(300), false)), now);
 
         Assert.Equal(RingMetrics.HealthScoreMax, metrics.Read(now, []).HealthScore);
         Assert.Equal(RingMetrics.HealthScoreMax - 2, metrics.Read(now + TimeSpan.FromSeconds(61), []).HealthScore);
@@ -213,25 +213,25 @@ public sealed partial class MetricTests
         var metrics = new RingMetrics(new NodeId(1));
         GroupMember a = new(new NodeId(1), 1, 1), b = new(new NodeId(2), 2, 1);
         void Change(string group, GroupMember[] members, GroupMember[] joined, GroupMember[] left) =>
-            metrics.GroupChanged(new GroupChange(group, default, members, joined, left, GroupReason.Join, 1));
+            metrics.RecordGroupChange(new GroupChange(group, default, members, joined, left, GroupReason.Join, 1));
         Change("x", [a], [a], []);
         Change("x", [a, b], [b], []);
         Change("y", [a], [a], []);
         Change("z", [a], [a], []);
         Change("z", [], [], [a]);
-        Assert.Equal((2, 1), (metrics.GroupsOf(new NodeId(1)), metrics.GroupsOf(new NodeId(2))));
+        Assert.Equal((2, 1), (metrics.CountGroupsOnNode(new NodeId(1)), metrics.CountGroupsOnNode(new NodeId(2))));
         GroupMember c = new(new NodeId(2), 3, 2);
         Change("x", [a, b, c], [c], []);
         Change("x", [a, c], [], [b]);
-        Assert.Equal(1, metrics.GroupsOf(new NodeId(2)));
+        Assert.Equal(1, metrics.CountGroupsOnNode(new NodeId(2)));
         Change("x", [a], [], [c]);
-        Assert.Equal((2, 0), (metrics.GroupsOf(new NodeId(1)), metrics.GroupsOf(new NodeId(2))));
+        Assert.Equal((2, 0), (metrics.CountGroupsOnNode(new NodeId(1)), metrics.CountGroupsOnNode(new NodeId(2))));
         Change("x", [a, b], [b], []);
 
         var reading = metrics.Read(default, ["x", "none"]);
 
         Assert.Equal((2, 3L), (reading.Groups, reading.GroupMembers));
-        Assert.Equal([("x", 2), ("none", 0)], reading.GroupsShown);
+        Assert.Equal([("x", 2), ("none", 0)], reading.ExportedGroups);
     }
 
     [GeneratedRegex("^# TYPE (?<name>\\S+) (counter|gauge|histogram)$")]
@@ -250,7 +250,7 @@ public sealed partial class MetricTests
 
         public Task AllTaken => _all.Task;
 
-        public void Submitted(ulong tag, SendResult result, bool isLast)
+        public void OnSubmitResult(ulong tag, SendResult result, bool isLast)
         {
             if (--_left == 0) _all.SetResult();
         }

@@ -31,36 +31,36 @@ internal sealed class OneNode : IAsyncDisposable
         var file = Path("m.yaml");
         var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.Next(IPAddress.Loopback).Port}\"] }}\n"));
         var result = ConfigurationReader.Read(file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
-        Assert.Empty(result.Mistakes.Select(m => m.ToString()));
+        Assert.Empty(result.Errors.Select(m => m.ToString()));
         File.WriteAllText(Path("k"), "a key, for its age");
         Configuration = result.Configuration!;   // no mistakes, as just seen
         var self = Configuration.Nodes[0];
         _state = StateDirectory.Open(Path("state"), acceptNewIdentity: false);
-        var boot = new BootId(1, 0xabcdef);
+        var boot = new IncarnationId(1, 0xabcdef);
         Resources = new ResourceFeed(Configuration.Resources.Count == 0 ? null : LeasePage.Create(Path("lease")));
-        var states = new NodeStates(self.Id);
+        var states = new NodeStateTracker(self.Id);
         var verdicts = new QuorumHistory(Views);
-        var observer = new RingObserver(self.Id, boot.Short, new RingRecords(new DeliveryLog(), Views, verdicts, new PendingChanges(), new GroupHub(self.Id, new GroupLog()), _receipts, states), happened => Telemetry?.Add(happened), resources: Resources);
+        var observer = new RingObserver(self.Id, boot.Short, new RingRecords(new DeliveryLog(), Views, verdicts, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), happened => Telemetry?.Add(happened), resources: Resources);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStart(Configuration.LinkOptions(self.Id, keys), Configuration.TotemOptions(self.Id), Configuration.QuorumOptions(self.Id), null,
+        var start = new NodeStartOptions(Configuration.LinkOptions(self.Id, keys), Configuration.TotemOptions(self.Id), Configuration.QuorumOptions(self.Id), null,
             ClusterConfiguration.GroupOptions(self.Id), boot, _state.RingSequence, _state.RingSequence, 1)
         { Resources = Configuration.Resources };
-        Counters.KeysAre(keys);
+        Counters.SetKeys(keys);
         var options = new RingHostOptions { Peers = [.. Configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id, AllowFaultInjection = true };
         Host = RingHost.Start(options, start, new AesGcmSuite(), observer, _state);
         Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, boot, AllowFaultInjection: true);
-        var ring = new StatusSource<RingSample>(cancel => Host.QueryAsync(
-            view => RingSample.Take(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
-        ProcessSample Process() => ProcessSample.Take(Counters, Configuration.KeyFile, _directory.FullName);
+        var ring = new RingSnapshotSource<RingSample>(cancel => Host.QueryAsync(
+            view => RingSample.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
+        ProcessSample Process() => ProcessSample.Capture(Counters, Configuration.KeyFile, _directory.FullName);
         Source = new TelemetrySource(Identity, ring, Process);
 
         var current = Identity.Configuration;
-        var status = new StatusSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Take(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
-        var book = new ProblemBook(self.Id, TimeProvider.System);
+        var status = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
+        var book = new ProblemRegistry(self.Id, TimeProvider.System);
         var sentences = new ProtoQuorum(current, new ProtoViews(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
-        var look = new ProblemLook(self, current, status, verdicts, Resources, Process, new MachineLook(file, _directory.FullName, TimeProvider.System), sentences, book, new ConfigurationReload(Host, Configuration, self.Name, keys, current), allowsFaults: true);
-        var watch = new ProblemWatch(Host, book, look.TakeAsync, TimeProvider.System);
-        Source.Judge = async cancel => (await watch.LookAsync(cancel)).Problems;
+        var look = new ProblemFactsCollector(self, current, status, verdicts, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), sentences, book, new ConfigurationReload(Host, Configuration, self.Name, keys, current), allowsFaults: true);
+        var watch = new ProblemMonitor(Host, book, look.CollectAsync, TimeProvider.System);
+        Source.ProblemProvider = async cancel => (await watch.GetStatusAsync(cancel)).Problems;
     }
 
     public ClusterConfiguration Configuration { get; }

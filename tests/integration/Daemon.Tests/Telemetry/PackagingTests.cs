@@ -15,8 +15,8 @@ public sealed partial class PackagingTests
     public async Task Every_metric_in_rules_and_dashboard_is_on_the_page()
     {
         await using var node = await OneNode.StartAsync(nodes: 2);
-        node.Counters.Denied("membership.v1.AdminService/SetVotes", "read");
-        node.Counters.CertificateLeft = static () => TimeSpan.FromDays(20);
+        node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
+        node.Counters.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         node.Counters.WitnessGranted = static () => true;
         await using var runner = await OneNode.StartAsync(ResourceMetricTests.Section);   // alone and quorate: a node without quorum has no word on resources
         await ResourceMetricTests.RunAsync(runner);

@@ -13,10 +13,10 @@ public sealed class PromtoolTests
     public async Task Promtool_finds_nothing_to_complain_about_on_the_page()
     {
         await using var node = await OneNode.StartAsync("telemetry: { groups: [orders, \"a \\\"b\\\" \\\\ c\"] }\n", nodes: 3);
-        node.Counters.Denied("membership.v1.AdminService/SetVotes", "read");
-        node.Counters.CertificateLeft = static () => TimeSpan.FromDays(20);
+        node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
+        node.Counters.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         await using var server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Measure(new GrpcServerOptions()) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
+            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Instrument(new GrpcServerOptions()) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
         using var channel = UnixChannel.Open(node.Path("api.sock"));
         await new MembershipService.MembershipServiceClient(channel).GetStatusAsync(new GetStatusRequest());
         var (_, page) = await node.GetAsync("metrics");

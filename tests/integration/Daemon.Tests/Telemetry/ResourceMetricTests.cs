@@ -15,10 +15,10 @@ public sealed class ResourceMetricTests
     /// <summary>Plays the keeper of a node alone: what the node gives it runs.</summary>
     internal static async Task RunAsync(OneNode node)
     {
-        node.Resources.TellKeeper(true);
-        await node.Host.ActAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
+        node.Resources.SetKeeperStatus(true);
+        await node.Host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
         var starting = await UntilAsync(node, ResourceState.Starting);
-        await node.Host.ActAsync(loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
         await UntilAsync(node, ResourceState.Running);
     }
 
@@ -40,7 +40,7 @@ public sealed class ResourceMetricTests
         var running = await UntilAsync(node, ResourceState.Running);
 
         var page = await PageAsync(node);
-        await node.Host.ActAsync(loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop), CancellationToken.None);
         await UntilAsync(node, ResourceState.Starting);
         var after = await PageAsync(node);
 
@@ -71,20 +71,20 @@ public sealed class ResourceMetricTests
         var metrics = new ResourceMetrics(static () => null);
         TimeSpan? Age(int seconds) => metrics.Read(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
 
-        metrics.Changed(State(1), Start);
+        metrics.OnStateChanged(State(1), Start);
         Assert.Null(Age(5));                                          // it was there before this daemon
-        metrics.Changed(State(null), Start + TimeSpan.FromSeconds(10));
+        metrics.OnStateChanged(State(null), Start + TimeSpan.FromSeconds(10));
         Assert.Null(Age(11));
-        metrics.Changed(State(2), Start + TimeSpan.FromSeconds(20));
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(20));
         Assert.Equal(TimeSpan.FromSeconds(5), Age(25));
-        metrics.Changed(State(null), Start + TimeSpan.FromSeconds(30));
-        metrics.Changed(State(2), Start + TimeSpan.FromSeconds(40));   // started again where it was
+        metrics.OnStateChanged(State(null), Start + TimeSpan.FromSeconds(30));
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(40));   // started again where it was
         Assert.Equal(TimeSpan.FromSeconds(30), Age(50));
-        metrics.Changed(State(1) with { IsPrimary = false }, Start + TimeSpan.FromSeconds(60));
-        metrics.Changed(State(2), Start + TimeSpan.FromSeconds(70));
+        metrics.OnStateChanged(State(1) with { IsPrimary = false }, Start + TimeSpan.FromSeconds(60));
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(70));
         Assert.Equal(TimeSpan.FromSeconds(60), Age(80));
-        metrics.Changed(State(2) with { Resources = [] }, Start + TimeSpan.FromSeconds(90));
-        metrics.Changed(State(2), Start + TimeSpan.FromSeconds(100));  // another one of the same name
+        metrics.OnStateChanged(State(2) with { Resources = [] }, Start + TimeSpan.FromSeconds(90));
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(100));  // another one of the same name
         Assert.Equal(TimeSpan.FromSeconds(1), Age(101));
     }
 

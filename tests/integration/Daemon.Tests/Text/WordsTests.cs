@@ -10,16 +10,16 @@ public sealed partial class WordsTests
     [Fact]
     public void Each_status_has_its_word_and_a_made_up_one_is_unknown()
     {
-        Assert.All(Enum.GetValues<StatusCode>(), status => Assert.Equal(status == StatusCode.OK ? "OK" : WordStart().Replace(status.ToString(), "_$0").ToUpperInvariant(), EnumWords.Of(status)));
-        Assert.Equal(("UNKNOWN", "UNKNOWN"), (EnumWords.Of((StatusCode)17), EnumWords.Of((StatusCode)(-1))));
+        Assert.All(Enum.GetValues<StatusCode>(), status => Assert.Equal(status == StatusCode.OK ? "OK" : WordStart().Replace(status.ToString(), "_$0").ToUpperInvariant(), EnumNames.GetName(status)));
+        Assert.Equal(("UNKNOWN", "UNKNOWN"), (EnumNames.GetName((StatusCode)17), EnumNames.GetName((StatusCode)(-1))));
     }
 
     [Fact]
     public void Each_reason_to_drop_has_a_word_of_its_own()
     {
-        Assert.Equal(Enum.GetValues<DropReason>(), EnumWords.DropReasons.Select(drop => drop.Reason));
-        Assert.Equal(EnumWords.DropReasons.Count, EnumWords.DropReasons.Select(drop => drop.Name).Distinct().Count());
-        Assert.Contains(("bad_tag", DropReason.BadTag), EnumWords.DropReasons);
+        Assert.Equal(Enum.GetValues<DropReason>(), EnumNames.DropReasons.Select(drop => drop.Reason));
+        Assert.Equal(EnumNames.DropReasons.Count, EnumNames.DropReasons.Select(drop => drop.Name).Distinct().Count());
+        Assert.Contains(("bad_tag", DropReason.BadTag), EnumNames.DropReasons);
     }
 
     [GeneratedRegex("(?<!^)[A-Z]")]

@@ -23,16 +23,16 @@ public sealed class DeliveryLogTests
         var reader = log.ReadFromNow();
         Append(log, 1, 10);
         Append(log, 2, 0);
-        Assert.Equal(ReadResult.Nothing, reader.Next(out _, out _));
+        Assert.Equal(ReadResult.NoData, reader.ReadNext(out _, out _));
 
         log.Publish();
 
-        Assert.Equal(ReadResult.Event, reader.Next(out var first, out var payload));
+        Assert.Equal(ReadResult.Event, reader.ReadNext(out var first, out var payload));
         Assert.Equal((1L, 1UL, 10), (first.Position, first.Counter, payload.Length));
         Assert.Equal(Payload(1, 10), payload.ToArray());
-        Assert.Equal(ReadResult.Event, reader.Next(out var second, out payload));
+        Assert.Equal(ReadResult.Event, reader.ReadNext(out var second, out payload));
         Assert.Equal((2L, 0), (second.Position, payload.Length));
-        Assert.Equal(ReadResult.Nothing, reader.Next(out _, out _));
+        Assert.Equal(ReadResult.NoData, reader.ReadNext(out _, out _));
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed class DeliveryLogTests
             log.Publish();
             for (; batch < counter; batch++)
             {
-                Assert.Equal(ReadResult.Event, reader.Next(out var record, out var payload));
+                Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out var payload));
                 Assert.Equal((batch, (long)batch), (record.Counter, record.Position));
                 Assert.True(payload.SequenceEqual(Payload(batch, Size(batch))), $"payload of {batch}");
             }
@@ -65,13 +65,13 @@ public sealed class DeliveryLogTests
         for (ulong counter = 1; counter <= 10_000; counter++) Append(log, counter, 64);
         log.Publish();
 
-        Assert.Equal(ReadResult.Overwritten, reader.Next(out _, out _));
+        Assert.Equal(ReadResult.Overwritten, reader.ReadNext(out _, out _));
 
-        var resume = log.OldestResumable();
+        var resume = log.GetOldestResumablePosition();
         Assert.InRange(resume, 10_000 - SmallRing / 144, 9_999);
         var again = log.ReadAfter(resume, out _);
         Assert.NotNull(again);
-        Assert.Equal(ReadResult.Event, again.Next(out var record, out _));
+        Assert.Equal(ReadResult.Event, again.ReadNext(out var record, out _));
         Assert.Equal(resume + 1, record.Position);
     }
 
@@ -82,17 +82,17 @@ public sealed class DeliveryLogTests
         for (ulong counter = 1; counter <= 5_000; counter++) Append(log, counter, 20);
         log.Publish();
 
-        for (var position = log.OldestResumable(); position < 5_000; position += 13)
+        for (var position = log.GetOldestResumablePosition(); position < 5_000; position += 13)
         {
             var reader = log.ReadAfter(position, out _);
             Assert.NotNull(reader);
-            Assert.Equal(ReadResult.Event, reader.Next(out var record, out var payload));
+            Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out var payload));
             Assert.Equal(position + 1, record.Position);
             Assert.Equal(Payload((ulong)position + 1, 20), payload.ToArray());
         }
-        Assert.Null(log.ReadAfter(log.OldestResumable() - 1, out _));
+        Assert.Null(log.ReadAfter(log.GetOldestResumablePosition() - 1, out _));
         Assert.Null(log.ReadAfter(5_001, out _));
-        Assert.Equal(ReadResult.Nothing, log.ReadAfter(5_000, out _)!.Next(out _, out _));
+        Assert.Equal(ReadResult.NoData, log.ReadAfter(5_000, out _)!.ReadNext(out _, out _));
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class DeliveryLogTests
         log.Publish();
         for (ulong counter = 1; counter <= 3; counter++)
         {
-            Assert.Equal(ReadResult.Event, early.Next(out var record, out var payload));
+            Assert.Equal(ReadResult.Event, early.ReadNext(out var record, out var payload));
             Assert.Equal((counter, 16 * 1024 * 1024), (record.Counter, payload.Length));
             Assert.Equal(counter, BinaryPrimitives.ReadUInt64LittleEndian(payload));
         }
@@ -114,8 +114,8 @@ public sealed class DeliveryLogTests
         Append(log, 5, 16 * 1024 * 1024);
         log.Publish();
 
-        Assert.Equal(ReadResult.Overwritten, behind.Next(out _, out _));
-        Assert.Equal(ReadResult.Event, early.Next(out var fourth, out _));
+        Assert.Equal(ReadResult.Overwritten, behind.ReadNext(out _, out _));
+        Assert.Equal(ReadResult.Event, early.ReadNext(out var fourth, out _));
         Assert.Equal(4UL, fourth.Counter);
     }
 
@@ -128,8 +128,8 @@ public sealed class DeliveryLogTests
         var reader = log.ReadFromNow();
         for (ulong counter = 1; counter <= Kept; counter++) Append(log, counter, Block);
         log.Publish();
-        Assert.Equal(ReadResult.Event, reader.Next(out var first, out var copied));
-        Assert.True(log.TryPayload(0, first.Prefix, out var whereItLies));
+        Assert.Equal(ReadResult.Event, reader.ReadNext(out var first, out var copied));
+        Assert.True(log.TryGetPayload(0, first.Prefix, out var whereItLies));
 
         Append(log, Kept + 1, Block);
 
@@ -193,8 +193,8 @@ public sealed class DeliveryLogTests
         log.Append(Delivery(301) with { Sender = new NodeId(65535), Level = DeliveryLevel.Safe, Seq = new Seq(ulong.MaxValue), Service = 7 }, [], 1_000_000_008);
         log.Append(Delivery(302), Payload(302, 200), 1_000_000_009);
         log.Publish();
-        encoder.View(0, 5, new Proto.View { Id = "1.2a.9f3c51d0", Number = 42 });
-        while (reader.Next(out var record, out var payload) == ReadResult.Event) encoder.Message(record, payload);
+        encoder.AddView(0, 5, new Proto.View { Id = "1.2a.9f3c51d0", Number = 42 });
+        while (reader.ReadNext(out var record, out var payload) == ReadResult.Event) encoder.AddDelivery(record, payload);
 
         var response = Proto.SubscribeResponse.Parser.ParseFrom(encoder.Response.Span);
 
@@ -232,9 +232,9 @@ public sealed class DeliveryLogTests
         var reader = log.ReadFromNow();
         log.Append(Delivery(1), Payload(1, 50), 1);
         log.Publish();
-        reader.Next(out var record, out var payload);
+        reader.ReadNext(out var record, out var payload);
 
-        encoder.Message(record, payload);
+        encoder.AddDelivery(record, payload);
 
         var message = Proto.SubscribeResponse.Parser.ParseFrom(encoder.Response.Span).Events[0].Message;
         Assert.Equal((0, 50U), (message.Payload.Length, message.Size));
@@ -247,7 +247,7 @@ public sealed class DeliveryLogTests
         var reader = log.ReadFromNow();
         while (true)
         {
-            switch (reader.Next(out var record, out var payload))
+            switch (reader.ReadNext(out var record, out var payload))
             {
                 case ReadResult.Event:
                     if (record.Counter != (ulong)record.Position) throw new InvalidOperationException($"counter {record.Counter} at position {record.Position}");
@@ -256,7 +256,7 @@ public sealed class DeliveryLogTests
                     if (record.Counter == last) return read;
                     break;
                 case ReadResult.Overwritten:
-                    reader = log.ReadAfter(log.OldestResumable(), out _) ?? log.ReadFromNow();
+                    reader = log.ReadAfter(log.GetOldestResumablePosition(), out _) ?? log.ReadFromNow();
                     break;
                 default:
                     if (!await reader.WaitAsync(CancellationToken.None)) return read;

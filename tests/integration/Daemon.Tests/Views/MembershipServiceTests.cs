@@ -53,24 +53,24 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var configuration = Configuration();
         var self = configuration.Nodes[0];
         _state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
-        var boot = new BootId(1, 0xabcdef);
-        var states = new NodeStates(self.Id);
-        var observer = new RingObserver(self.Id, boot.Short, new RingRecords(_log, _views, _verdicts, new PendingChanges(), new GroupHub(self.Id, new GroupLog()), _receipts, states), _ => { });
+        var boot = new IncarnationId(1, 0xabcdef);
+        var states = new NodeStateTracker(self.Id);
+        var observer = new RingObserver(self.Id, boot.Short, new RingRecords(_log, _views, _verdicts, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), _ => { });
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStart(configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), boot, _state.RingSequence, _state.RingSequence, 1);
+        var start = new NodeStartOptions(configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), boot, _state.RingSequence, _state.RingSequence, 1);
         _host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id }, start, new AesGcmSuite(), observer, _state);
 
         var current = new CurrentConfiguration(configuration);
         var protoViews = new ProtoViews(current);
         var protoQuorum = new ProtoQuorum(current, protoViews);
-        var report = new StatusReport(new DaemonIdentity(current, self, boot, AllowFaultInjection: false), protoViews, protoQuorum);
-        var status = new StatusSource<RingSnapshot>(cancel => _host.QueryAsync(ring => RingSnapshot.Take(ring, states, observer.Metrics, configuration), cancel), TimeProvider.System);
-        var problems = new ProblemWatch(_host, new ProblemBook(self.Id, TimeProvider.System), async cancel =>
+        var report = new StatusResponseBuilder(new DaemonIdentity(current, self, boot, AllowFaultInjection: false), protoViews, protoQuorum);
+        var status = new RingSnapshotSource<RingSnapshot>(cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel), TimeProvider.System);
+        var problems = new ProblemMonitor(_host, new ProblemRegistry(self.Id, TimeProvider.System), async cancel =>
         {
             var (ring, isFresh) = await status.GetAsync(cancel);
-            return new ProblemFacts(configuration, self, ring, isFresh, _verdicts.Current?.State, null, ProcessSample.Take(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
+            return new ProblemFacts(configuration, self, ring, isFresh, _verdicts.Current?.State, null, ProcessSample.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
         }, TimeProvider.System);
-        _api = new MembershipApi(_host, _log, _views, _verdicts, _receipts, problems.LookAsync, report, protoViews, configuration.Ring.MessageBytesMax, boot.Short, new ClientCuts(NullLogger.Instance, TimeProvider.System), _leaving.Token);
+        _api = new MembershipApi(_host, _log, _views, _verdicts, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, boot.Short, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
         var socket = Path.Combine(_directory.FullName, "api.sock");
         var settings = new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
         _server = await GrpcServer.StartAsync(
@@ -177,7 +177,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         Assert.Equal(0UL, cut.Resume);
         Assert.Contains("the daemon was restarted", cut.Reason, StringComparison.Ordinal);
         Assert.Contains("Begin with the current view", cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(0, _api.Clients.Cut);   // nobody was slow
+        Assert.Equal(0, _api.Clients.DisconnectedAsSlow);   // nobody was slow
         using var anew = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = cut.Resume });
         Assert.NotNull((await new Received(anew).NextAsync()).View);
     }
@@ -185,13 +185,13 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     [Fact]
     public async Task A_position_whose_successors_are_overwritten_is_out_of_range_with_the_oldest_there_is()
     {
-        while (_log.OldestResumable() < 2) await SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[65536]), 32));
+        while (_log.GetOldestResumablePosition() < 2) await SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[65536]), 32));
         using var gone = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = 1 });
 
         var refused = await Assert.ThrowsAsync<RpcException>(() => gone.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
 
         Assert.Equal((StatusCode.OutOfRange, "POSITION_GONE"), (refused.StatusCode, RichError.From(refused)?.Reason));
-        Assert.Equal(_log.OldestResumable().ToString(System.Globalization.CultureInfo.InvariantCulture), RichError.From(refused)?.Metadata["oldest_position"]);
+        Assert.Equal(_log.GetOldestResumablePosition().ToString(System.Globalization.CultureInfo.InvariantCulture), RichError.From(refused)?.Metadata["oldest_position"]);
     }
 
     [Fact]
@@ -255,7 +255,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         await _leaving.CancelAsync();
         _host.Leave();
         await _host.Completion.WaitAsync(Limit);
-        var ended = _api.MulticastsEndAsync();
+        var ended = _api.DrainMulticastsAsync();
         var late = await Assert.ThrowsAsync<RpcException>(async () =>
         {
             using var another = Client.Multicast();
@@ -281,7 +281,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         const int Messages = 10;
         using var goOn = new ManualResetEventSlim();
         var stands = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var standing = _host.ActAsync(
+        var standing = _host.InvokeAsync(
             _ =>
             {
                 stands.SetResult();
@@ -325,7 +325,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var text = $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n  - {{ name: n1, id: 1, links: [\"{free.LocalEndPoint}\"] }}\n";
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text), "n1");
-        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Mistakes));
+        return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 
     /// <summary>A client of Multicast without a connection: all its requests are there at once, and it reads its receipts at once.</summary>

@@ -21,20 +21,20 @@ public sealed class StatusReportTests
         await using var node = await OneNode.StartAsync(
             "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
         var current = node.Identity.Configuration;
-        var taken = await node.Host.QueryAsync(ring => RingSnapshot.Take(ring, new NodeStates(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
+        var taken = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
         var whole = taken with
         {
             Peers = [],
-            Standing = [(NodeStanding.Member, default), (NodeStanding.Member, default)],
+            NodeStates = [(NodeMembershipState.Member, default), (NodeMembershipState.Member, default)],
             Quorum = taken.Quorum with { IsQuorate = isQuorate, WitnessGranted = isGranted },
         };
         var views = new ProtoViews(current);
         var quorum = new ProtoQuorum(current, views, () => new Proto.WitnessState { Address = "127.0.0.9:5403", Connected = isConnected, Reason = "why." });
 
-        var process = ProcessSample.Take(node.Counters, node.Configuration.KeyFile, node.Path(""));
+        var process = ProcessSample.Capture(node.Counters, node.Configuration.KeyFile, node.Path(""));
         var facts = new ProblemFacts(current.Value, node.Identity.Self, whole, IsFresh: true, whole.Quorum, null, process, quorum);
 
-        var status = new StatusReport(node.Identity, views, quorum).Of(whole, isFresh: true, null, new ProblemBook(new NodeId(1), TimeProvider.System).Update(Judges.All(facts)), default, 0);
+        var status = new StatusResponseBuilder(node.Identity, views, quorum).Build(whole, isFresh: true, null, new ProblemRegistry(new NodeId(1), TimeProvider.System).Update(ProblemDetectors.DetectAll(facts)), default, 0);
 
         Assert.Equal((state, trouble), (status.State, status.WitnessTrouble));
     }
@@ -43,8 +43,8 @@ public sealed class StatusReportTests
     public async Task A_witness_of_an_older_version_is_to_be_upgraded()
     {
         await using var node = await OneNode.StartAsync("quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
-        var verdict = (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { RulesAwait = [] };
-        string Said(bool isOlder) => new ProtoQuorum(node.Identity.Configuration, new ProtoViews(node.Identity.Configuration), () => new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder }).UpgradeWaits(verdict);
+        var verdict = (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { NodesBlockingUpgrade = [] };
+        string Said(bool isOlder) => new ProtoQuorum(node.Identity.Configuration, new ProtoViews(node.Identity.Configuration), () => new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder }).DescribePendingUpgrade(verdict);
 
         Assert.Equal("", Said(isOlder: false));
         Assert.StartsWith("the witness 127.0.0.9:5403 runs an older version: upgrade it", Said(isOlder: true), StringComparison.Ordinal);

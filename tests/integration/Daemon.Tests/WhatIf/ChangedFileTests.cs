@@ -15,7 +15,7 @@ public sealed class ChangedFileTests
     [Fact]
     public void What_a_reload_and_what_only_a_restart_brings_into_force_stand_apart_and_who_does_not_run_yet_is_named()
     {
-        var notes = ChangedFile.Read(Of(File(4, "datagram_max: 9000B")), InForce, Here).Notes;
+        var notes = ProposedConfiguration.Parse(Of(File(4, "datagram_max: 9000B")), InForce, Here).Notes;
 
         Assert.Equal(3, notes.Count);
         Assert.Contains("nodes.n4.votes: none -> 1", notes[0], StringComparison.Ordinal);
@@ -24,12 +24,12 @@ public sealed class ChangedFileTests
     }
 
     [Fact]
-    public void The_same_file_has_nothing_to_tell() => Assert.Empty(ChangedFile.Read(Of(File(3)), InForce, Here).Notes);
+    public void The_same_file_has_nothing_to_tell() => Assert.Empty(ProposedConfiguration.Parse(Of(File(3)), InForce, Here).Notes);
 
     [Fact]
     public void Each_mistake_is_named_with_its_place()
     {
-        var refused = Assert.Throws<RpcException>(static () => ChangedFile.Read(Of(File(3, "timing: soon")), InForce, Here));
+        var refused = Assert.Throws<RpcException>(static () => ProposedConfiguration.Parse(Of(File(3, "timing: soon")), InForce, Here));
 
         Assert.Equal(StatusCode.InvalidArgument, refused.StatusCode);
         Assert.Contains("new.yaml:3", refused.Status.Detail, StringComparison.Ordinal);

@@ -25,7 +25,7 @@ public sealed class FencingWaitTests
     [Fact]
     public void A_partitioned_pair_waits_for_the_turn_of_the_survivor()
     {
-        var wait = FencingWait.Of(ByDevice with { Turn = 1 }, Pair, hasPower: true);
+        var wait = FencingWait.Estimate(ByDevice with { Turn = 1 }, Pair, hasPower: true);
 
         Assert.Equal((TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(40)), (wait.Shortest, wait.Longest));
         Assert.Contains("n2 waits 30s for its turn (fencing.delay)", wait.Note, StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public sealed class FencingWaitTests
     [Fact]
     public void After_a_power_loss_the_turn_matters_only_if_the_device_still_reports_on()
     {
-        var wait = FencingWait.Of(ByDevice with { Turn = 2 }, Pair, hasPower: false);
+        var wait = FencingWait.Estimate(ByDevice with { Turn = 2 }, Pair, hasPower: false);
 
         Assert.Equal((Expiry, TimeSpan.FromSeconds(70)), (wait.Shortest, wait.Longest));
     }
@@ -42,7 +42,7 @@ public sealed class FencingWaitTests
     [Fact]
     public void A_majority_waits_for_the_lease_and_the_device()
     {
-        var wait = FencingWait.Of(ByDevice, Pair, hasPower: true);
+        var wait = FencingWait.Estimate(ByDevice, Pair, hasPower: true);
 
         Assert.Equal((Expiry, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
         Assert.Contains("switched off by n2", wait.Note, StringComparison.Ordinal);
@@ -51,7 +51,7 @@ public sealed class FencingWaitTests
     [Fact]
     public void Without_a_device_the_watchdog_time_is_part_of_the_downtime()
     {
-        var wait = FencingWait.Of(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, Pair, hasPower: false);
+        var wait = FencingWait.Estimate(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, Pair, hasPower: false);
 
         Assert.Equal((Expiry + TimeSpan.FromSeconds(24), Expiry + TimeSpan.FromSeconds(24)), (wait.Shortest, wait.Longest));
     }

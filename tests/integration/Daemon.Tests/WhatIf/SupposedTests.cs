@@ -36,9 +36,9 @@ public sealed class SupposedTests
     {
         var supposed = Read("", new Proto.Supposition { Standby = new Proto.SetNodeStandbyRequest { Node = 1, Standby = true } }, new Proto.Supposition { Act = new Proto.ActOnResourceRequest { Name = "web", Action = Proto.ResourceAction.Stop } });
 
-        Assert.Equal([new Operation.Standby(new NodeId(1), true), new Operation.Act("web", ResourceAction.Stop, default)], supposed.Words);
+        Assert.Equal([new Operation.Standby(new NodeId(1), true), new Operation.Act("web", ResourceAction.Stop, default)], supposed.Operations);
     }
 
-    private static Supposed Read(string left, params Proto.Supposition[] suppositions) =>
-        Supposed.Read(suppositions, static number => new NodeId((ushort)number), (of, cut) => [.. left.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(link => !cut.Contains((of, link)))], static node => $"n{node}");
+    private static WhatIfScenario Read(string left, params Proto.Supposition[] suppositions) =>
+        WhatIfScenario.Parse(suppositions, static number => new NodeId((ushort)number), (of, cut) => [.. left.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(link => !cut.Contains((of, link)))], static node => $"n{node}");
 }

@@ -123,16 +123,16 @@ public sealed class HeuristicsTests : IDisposable
             return process.Start();
         }
 
-        var first = BackgroundStart.RunAsync(program, Hang, stop.Token);
+        var first = BackgroundProcessStarter.RunAsync(program, Hang, stop.Token);
         await stop.CancelAsync();
         Assert.Null(await first.WaitAsync(Patience));
-        Assert.Null(await BackgroundStart.RunAsync(program, Hang, CancellationToken.None).WaitAsync(Patience));
+        Assert.Null(await BackgroundProcessStarter.RunAsync(program, Hang, CancellationToken.None).WaitAsync(Patience));
         Assert.Equal(1, starts);
 
         answers.Set();
         Process? later = null;
-        while (later is null) later = await BackgroundStart.RunAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(Patience);
-        using (later) BackgroundStart.Kill(later);
+        while (later is null) later = await BackgroundProcessStarter.RunAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(Patience);
+        using (later) BackgroundProcessStarter.Kill(later);
     }
 
     private Fifo Pipe(string name) => new(Path.Combine(_directory.FullName, name));

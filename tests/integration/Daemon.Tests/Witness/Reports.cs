@@ -28,16 +28,16 @@ internal static class Reports
     public static IEnumerable<NodeReport> All(int total, ulong sequence, params int[][] parts) =>
         parts.SelectMany((part, index) => part.Select(member => Of(member, RingOf(sequence + (ulong)index, part), total, part)));
 
-    public static WitnessPicture Picture(WitnessAlgorithm algorithm, params IEnumerable<NodeReport> reports) => new()
+    public static WitnessSnapshot Picture(WitnessAlgorithm algorithm, params IEnumerable<NodeReport> reports) => new()
     {
         Algorithm = algorithm,
         Settle = Settle,
-        Patience = Patience,
+        ReportTimeout = Patience,
         Reports = [.. reports.OrderBy(report => report.Node)],
     };
 
     public static Grant Holder(RingId ring, params int[] members) => new(ring, Identities(members), 5, 0);
 
-    public static OutstandingAnswer Answer(int member, RingId ring, double until, params int[] members) =>
+    public static OutstandingGrant Answer(int member, RingId ring, double until, params int[] members) =>
         new(new NodeId((ushort)(member / 10)), ring, Identities(members), At(until));
 }

@@ -10,7 +10,7 @@ namespace Membership.Daemon.Tests.Witness;
 public class WitnessClusterTests
 {
     private const double Lease = 6;
-    private static readonly double Hold = WitnessCluster.HoldOf(Hello(11)).TotalSeconds;
+    private static readonly double Hold = WitnessCluster.HoldTimeOf(Hello(11)).TotalSeconds;
 
     [Fact]
     public void A_first_start_gives_nothing_before_one_whole_lease_has_passed()
@@ -88,10 +88,10 @@ public class WitnessClusterTests
         again = new WitnessCluster(At(0), new GrantRecord(7, RingOf(8, 21), Identities(21), TimeSpan.FromSeconds(Hold)));
         Join(again, 20, session: 1, 11);
         Join(again, 20, session: 2, 21);
-        Assert.Null(Ask(again, 20, 2, 1, 8, 21).Elsewhere);
-        Assert.Null(Ask(again, 20, 1, 1, 9, 11).Elsewhere);
+        Assert.Null(Ask(again, 20, 2, 1, 8, 21).LastGrantElsewhere);
+        Assert.Null(Ask(again, 20, 1, 1, 9, 11).LastGrantElsewhere);
 
-        static (ulong Epoch, ulong? Elsewhere) Told(SessionAnswer answer) => (answer.Epoch, answer.Elsewhere);
+        static (ulong Epoch, ulong? Elsewhere) Told(SessionResponse answer) => (answer.Epoch, answer.LastGrantElsewhere);
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public class WitnessClusterTests
         var cluster = new WitnessCluster(At(0), null);
         Assert.Null(cluster.Connect(At(20), 1, Numbered(11)));
 
-        Assert.Equal(41UL, AskKnowing(cluster, 20, 1, 1, 8, terms: (40UL << QuorumTerms.NumberBitsOfGrant) + 3, 11).Epoch);
+        Assert.Equal(41UL, AskKnowing(cluster, 20, 1, 1, 8, terms: (40UL << VotingConfiguration.GrantNumberShift) + 3, 11).Epoch);
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public class WitnessClusterTests
         var cluster = new WitnessCluster(At(0), null);
         foreach (var member in new[] { 11, 21, 31, 41 })
             Assert.Null(cluster.Connect(At(20), (ulong)member, Hello(member) with { Algorithm = WitnessAlgorithm.LastManStanding, TieBreaker = new WitnessTieBreaker(TieBreakerKind.List, [new NodeId(3)]) }));
-        foreach (var report in All(4, 8, [11, 21], [31, 41])) Assert.Null(cluster.Report(At(20), report.Boot, 1, report, 0));
+        foreach (var report in All(4, 8, [11, 21], [31, 41])) Assert.Null(cluster.Report(At(20), report.Incarnation, 1, report, 0));
 
         var answers = cluster.Evaluate(At(23), out _);
 
@@ -224,9 +224,9 @@ public class WitnessClusterTests
         var before = AskKnowing(cluster, 30, 2, 1, 12, terms: 4, 21);
         var after = AskKnowing(cluster, 31, 2, 2, 12, terms: 6, 21);
 
-        Assert.Equal((Verdict.Refused, 5UL), (before.Verdict, before.Terms));   // the number is told, so that an operator's override can go beyond it
+        Assert.Equal((Verdict.Refused, 5UL), (before.Verdict, before.VotingNumber));   // the number is told, so that an operator's override can go beyond it
         Assert.Contains("older configuration", before.Reason, StringComparison.Ordinal);
-        Assert.Equal((Verdict.Granted, 6UL), (after.Verdict, after.Terms));
+        Assert.Equal((Verdict.Granted, 6UL), (after.Verdict, after.VotingNumber));
     }
 
     [Fact]
@@ -245,7 +245,7 @@ public class WitnessClusterTests
     public void Terms_are_durable_before_they_are_told_and_hold_after_a_restart()
     {
         Changed(out var record);
-        Assert.Equal(5UL, record?.Terms);
+        Assert.Equal(5UL, record?.VotingNumber);
         var cluster = new WitnessCluster(At(0), record);
         Assert.Null(cluster.Connect(At(20), 2, Numbered(21)));
 
@@ -259,9 +259,9 @@ public class WitnessClusterTests
         var cluster = new WitnessCluster(At(0), null);
         Assert.Null(cluster.Connect(At(1), 1, Numbered(11)));
         Assert.Null(cluster.Connect(At(1), 2, Numbered(21)));
-        Assert.Null(cluster.Report(At(1), 1, 1, Of(11, RingOf(8, 11), 2, 11) with { Terms = 5 }, 0));
+        Assert.Null(cluster.Report(At(1), 1, 1, Of(11, RingOf(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         cluster.Evaluate(At(1), out var record);
-        Assert.Equal((5UL, 0), (record?.Terms, record?.Members.Count));
+        Assert.Equal((5UL, 0), (record?.VotingNumber, record?.Members.Count));
         cluster.Disconnect(1);
 
         Assert.Equal(Verdict.Refused, AskKnowing(cluster, Hold + 1, 2, 1, 12, terms: 4, 21).Verdict);
@@ -296,7 +296,7 @@ public class WitnessClusterTests
     {
         var cluster = Changed(out _);
 
-        Assert.Equal(5UL, AskKnowing(cluster, 21, 1, 2, 8, terms: ulong.MaxValue, 11).Terms);
+        Assert.Equal(5UL, AskKnowing(cluster, 21, 1, 2, 8, terms: ulong.MaxValue, 11).VotingNumber);
     }
 
     [Fact]
@@ -310,7 +310,7 @@ public class WitnessClusterTests
         // The node asks for a shorter lease from now on. What it was told before still counts.
         Assert.Null(cluster.Connect(At(101), 2, Numbered(11)));
         var answer = AskKnowing(cluster, 101, 2, 1, 8, terms: 0, 11);
-        Assert.Equal((TimeSpan.FromSeconds(Lease), ClockMargin.Outlast(TimeSpan.FromSeconds(Lease + 10))), (answer.Lease, answer.Hold));
+        Assert.Equal((TimeSpan.FromSeconds(Lease), ClockDrift.AddMargin(TimeSpan.FromSeconds(Lease + 10))), (answer.Lease, answer.Hold));
         cluster.Disconnect(2);
         Assert.Null(cluster.Connect(At(102), 3, Numbered(21)));
 
@@ -324,11 +324,11 @@ public class WitnessClusterTests
     {
         var cluster = Changed(out var record);
         Assert.Null(cluster.Connect(At(21), 3, Numbered(11) with { Lease = TimeSpan.FromSeconds(60) }));
-        Assert.Null(cluster.Report(At(21), 3, 1, Of(11, RingOf(8, 11), 2, 11) with { Terms = 5 }, 0));
+        Assert.Null(cluster.Report(At(21), 3, 1, Of(11, RingOf(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
 
         cluster.Evaluate(At(21), out var longer);
 
-        Assert.Equal((record?.Epoch, ClockMargin.Outlast(TimeSpan.FromSeconds(60) + Settle)), (longer?.Epoch, longer?.Hold));
+        Assert.Equal((record?.Epoch, ClockDrift.AddMargin(TimeSpan.FromSeconds(60) + Settle)), (longer?.Epoch, longer?.Hold));
     }
 
     [Theory]
@@ -343,7 +343,7 @@ public class WitnessClusterTests
         {
             int[] members = node.Member < 30 ? [11, 21] : [31, 41];
             Assert.Null(cluster.Connect(At(20), node.Session, node.Member == 21 ? Numbered(21) with { TieBreaker = highest } : Numbered(node.Member)));
-            Assert.Null(cluster.Report(At(20), node.Session, 1, Of(node.Member, RingOf(8, members), 4, members) with { Terms = node.Terms }, 0));
+            Assert.Null(cluster.Report(At(20), node.Session, 1, Of(node.Member, RingOf(8, members), 4, members) with { VotingNumber = node.Terms }, 0));
         }
 
         var answers = cluster.Evaluate(At(23), out _);
@@ -376,7 +376,7 @@ public class WitnessClusterTests
         new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle);
 
     /// <summary>Of a daemon that says its terms.</summary>
-    private static SessionHello Numbered(int member) => Hello(member) with { SaysTerms = true };
+    private static SessionHello Numbered(int member) => Hello(member) with { ReportsVotingNumber = true };
 
     /// <summary>Node 1 alone has had the votes since second 20 and has made a change, number 5, that node 2 (session 2) does not know.</summary>
     private static WitnessCluster Changed(out GrantRecord? record)
@@ -384,9 +384,9 @@ public class WitnessClusterTests
         var cluster = new WitnessCluster(At(0), null);
         Assert.Null(cluster.Connect(At(20), 1, Numbered(11)));
         Assert.Null(cluster.Connect(At(20), 2, Numbered(21)));
-        Assert.Null(cluster.Report(At(20), 1, 1, Of(11, RingOf(8, 11), 2, 11) with { Terms = 5 }, 0));
+        Assert.Null(cluster.Report(At(20), 1, 1, Of(11, RingOf(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         var answer = Assert.Single(cluster.Evaluate(At(20), out record));
-        Assert.Equal((Verdict.Granted, 5UL), (answer.Verdict, answer.Terms));
+        Assert.Equal((Verdict.Granted, 5UL), (answer.Verdict, answer.VotingNumber));
         return cluster;
     }
 
@@ -396,20 +396,20 @@ public class WitnessClusterTests
         cluster.Evaluate(At(at), out _);
     }
 
-    private static SessionAnswer Ask(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, params int[] members) =>
+    private static SessionResponse Ask(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, params int[] members) =>
         Ask(cluster, at, session, number, ring, 0UL, members);
 
-    private static SessionAnswer Ask(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong grantEpoch, params int[] members) =>
+    private static SessionResponse Ask(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong grantEpoch, params int[] members) =>
         Ask(cluster, at, session, number, Of(members[0], RingOf(ring, members), 2, members), grantEpoch);
 
     /// <summary>The first of the members asks.</summary>
-    private static SessionAnswer AskKnowing(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong terms, params int[] members)
+    private static SessionResponse AskKnowing(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong terms, params int[] members)
     {
         int[] ordered = [.. members.Order()];
-        return Ask(cluster, at, session, number, Of(members[0], RingOf(ring, ordered), 2, ordered) with { Terms = terms }, 0);
+        return Ask(cluster, at, session, number, Of(members[0], RingOf(ring, ordered), 2, ordered) with { VotingNumber = terms }, 0);
     }
 
-    private static SessionAnswer Ask(WitnessCluster cluster, double at, ulong session, ulong number, NodeReport report, ulong grantEpoch)
+    private static SessionResponse Ask(WitnessCluster cluster, double at, ulong session, ulong number, NodeReport report, ulong grantEpoch)
     {
         Assert.Null(cluster.Report(At(at), session, number, report, grantEpoch));
         return cluster.Evaluate(At(at), out _).Single(answer => answer.Session == session);

@@ -12,7 +12,7 @@ public class WitnessConfigurationTests
     [Fact]
     public void A_whole_file_is_read()
     {
-        var mistakes = new MistakeList("/etc/membership/witness.yaml");
+        var mistakes = new ConfigurationErrorList("/etc/membership/witness.yaml");
         var read = Read(
             """
             listen: "0.0.0.0:5403"
@@ -22,31 +22,31 @@ public class WitnessConfigurationTests
               - { name: db }
             """, mistakes);
 
-        Assert.Empty(mistakes.Mistakes);
+        Assert.Empty(mistakes.Errors);
         Assert.Equal("0.0.0.0:5403", read?.Listen.ToString());
         Assert.Equal(("/etc/membership/ca.pem", "/keys/witness.key"), (read?.Tls.Authorities, read?.Tls.Key));
-        Assert.Null(read?.WhyNot("db", WitnessAlgorithm.LastManStanding));
-        Assert.Null(read?.WhyNot("web", WitnessAlgorithm.FiftyFiftySplit));
-        Assert.NotNull(read?.WhyNot("web", WitnessAlgorithm.LastManStanding));
-        Assert.NotNull(read?.WhyNot("mail", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.Null(read?.CheckServed("db", WitnessAlgorithm.LastManStanding));
+        Assert.Null(read?.CheckServed("web", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.NotNull(read?.CheckServed("web", WitnessAlgorithm.LastManStanding));
+        Assert.NotNull(read?.CheckServed("mail", WitnessAlgorithm.FiftyFiftySplit));
     }
 
     [Fact]
     public void Any_serves_every_cluster()
     {
-        var read = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new MistakeList("witness.yaml"));
+        var read = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
 
-        Assert.Null(read?.WhyNot("whatever", WitnessAlgorithm.LastManStanding));
+        Assert.Null(read?.CheckServed("whatever", WitnessAlgorithm.LastManStanding));
     }
 
     [Fact]
     public void All_mistakes_are_told_at_once_with_line_and_column()
     {
-        var mistakes = new MistakeList("witness.yaml");
+        var mistakes = new ConfigurationErrorList("witness.yaml");
         var read = Read("listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n", mistakes);
 
         Assert.Null(read);
-        string[] told = [.. mistakes.Mistakes.Select(mistake => mistake.ToString())];
+        string[] told = [.. mistakes.Errors.Select(mistake => mistake.ToString())];
         Assert.Contains(told, line => line.StartsWith("witness.yaml:1:9: listen is somewhere", StringComparison.Ordinal));
         Assert.Contains(told, line => line.Contains("witness.yaml:2:20: tls.certificat is not a known key. Did you mean certificate?", StringComparison.Ordinal));
         Assert.Contains(told, line => line.Contains("tls.certificate is missing", StringComparison.Ordinal));
@@ -64,10 +64,10 @@ public class WitnessConfigurationTests
     [InlineData("listen: \"0.0.0.0:1\"\ntls: { ca: a, certificate: b, key: c }\nclusters: []")]
     public void What_is_no_configuration_is_refused(string text)
     {
-        var mistakes = new MistakeList("witness.yaml");
+        var mistakes = new ConfigurationErrorList("witness.yaml");
 
         Assert.Null(Read(text, mistakes));
-        Assert.NotEmpty(mistakes.Mistakes);
+        Assert.NotEmpty(mistakes.Errors);
     }
 
     [Fact]
@@ -81,5 +81,5 @@ public class WitnessConfigurationTests
         Assert.Contains("--node", Assert.Throws<StartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message, StringComparison.Ordinal);
     }
 
-    private static WitnessServerConfiguration? Read(string text, MistakeList mistakes) => WitnessServerConfiguration.Read(mistakes.File, Encoding.UTF8.GetBytes(text), mistakes);
+    private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList mistakes) => WitnessServerConfiguration.Read(mistakes.File, Encoding.UTF8.GetBytes(text), mistakes);
 }

@@ -37,10 +37,10 @@ public sealed class WitnessFollowerTests
         await witness.DisposeAsync();   // the follower finds nobody and has nothing to say
         node.Start(configuration);
         await UntilAsync(() => node.Feed.Latest is not null);
-        var answer = new Membership.Quorum.WitnessAnswer(node.Feed.Latest!.View.Id.Ring, true, 1, "chosen");
+        var answer = new Membership.Quorum.WitnessResponse(node.Feed.Latest!.View.Id.Ring, true, 1, "chosen");
         var renewed = BootClock.Now + TimeSpan.FromMilliseconds(600);
-        await node.Host.TellWitnessAsync(answer, BootClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
-        await node.Host.TellWitnessAsync(answer, renewed, CancellationToken.None);
+        await node.Host.ReportWitnessResponseAsync(answer, BootClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
+        await node.Host.ReportWitnessResponseAsync(answer, renewed, CancellationToken.None);
         await UntilAsync(() => node.Granted.LastOrDefault());
 
         await UntilAsync(() => !node.Granted.LastOrDefault());
@@ -60,15 +60,15 @@ public sealed class WitnessFollowerTests
         node.Follower.Follow(node.Configuration(other));
         Assert.NotNull(await old.NextAsync(request => request.Release is not null));
         await other.NextAsync(request => request.Report is not null);
-        await UntilAsync(() => node.Follower.State() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
+        await UntilAsync(() => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
         Assert.Contains(false, node.Granted.SkipWhile(granted => !granted)); // the votes of the one did not count as those of the other
 
         node.Follower.Follow(WithoutClient(node.Configuration(other)));
         await other.NextAsync(request => request.Release is not null);
-        Assert.Contains("does not name the certificates", node.Follower.State()?.Reason, StringComparison.Ordinal);
+        Assert.Contains("does not name the certificates", node.Follower.GetState()?.Reason, StringComparison.Ordinal);
 
         node.Follower.Follow(node.Configuration(null));
-        Assert.Null(node.Follower.State());
+        Assert.Null(node.Follower.GetState());
     }
 
     [Fact]
@@ -80,15 +80,15 @@ public sealed class WitnessFollowerTests
         node.Start(node.Configuration(witness));
         await witness.NextAsync(request => request.Report is not null);
 
-        node.Feed.QuorumPersisted(QuorumRecord.Empty with { Pending = [QuorumTerms.Configured with { Counter = 5 }] });
+        node.Feed.QuorumPersisted(QuorumRecord.Empty with { Pending = [VotingConfiguration.Initial with { Number = 5 }] });
         await witness.NextAsync(request => request.Report is { Terms: 5 });
         await witness.NextAsync(request => request.Report is not null); // the one before was answered, and the ring told
-        await node.Host.ActAsync(loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpected(2), 1, loop), CancellationToken.None);
+        await node.Host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpected(2), 1, loop), CancellationToken.None);
 
-        await UntilAsync(() => node.Record?.Terms.Counter == 8);
+        await UntilAsync(() => node.Record?.Voting.Number == 8);
     }
 
     /// <summary>The cluster has a witness, and this machine's file does not say how to reach it.</summary>
     private static ClusterConfiguration WithoutClient(ClusterConfiguration configuration) =>
-        configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClient = false } } };   // asked only of one that has it
+        configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } } };   // asked only of one that has it
 }

@@ -24,12 +24,12 @@ public class WitnessLeaseTests
     {
         Begin(at: 10);
 
-        _lease.OnAnswer(At(12), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(12), Answer(1, 4, WitnessVerdict.Granted));
 
-        Assert.True(_lease.Belief?.IsGranted);
+        Assert.True(_lease.CurrentResponse?.IsGranted);
         Assert.False(_lease.Expire(At(15.9)));
         Assert.True(_lease.Expire(At(16)));
-        Assert.Null(_lease.Belief);
+        Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
@@ -37,20 +37,20 @@ public class WitnessLeaseTests
     {
         Begin(at: 10);
 
-        Assert.Null(_lease.OnAnswer(At(16), Answer(1, 4, WitnessVerdict.Granted)));
+        Assert.Null(_lease.OnResponse(At(16), Answer(1, 4, WitnessVerdict.Granted)));
 
-        Assert.Null(_lease.Belief);
+        Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
     public void Renewal_is_due_after_a_third_of_the_lease_and_extends_it()
     {
         Begin(at: 10);
-        _lease.OnAnswer(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
 
         Assert.Null(_lease.NextReport(At(11.9)));
         Assert.Equal(2UL, _lease.NextReport(At(12))?.Number);
-        _lease.OnAnswer(At(12.1), Answer(2, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(12.1), Answer(2, 4, WitnessVerdict.Granted));
 
         Assert.False(_lease.Expire(At(17.9)));
         Assert.True(_lease.Expire(At(18)));
@@ -60,11 +60,11 @@ public class WitnessLeaseTests
     public void A_lost_session_changes_nothing_before_the_lease_ends()
     {
         Begin(at: 10);
-        _lease.OnAnswer(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
 
-        _lease.End();
+        _lease.EndSession();
 
-        Assert.True(_lease.Belief?.IsGranted);
+        Assert.True(_lease.CurrentResponse?.IsGranted);
         Assert.True(_lease.Expire(At(16)));
     }
 
@@ -72,27 +72,27 @@ public class WitnessLeaseTests
     public void A_refusal_ends_a_grant_at_once_and_waiting_does_not()
     {
         Begin(at: 10);
-        _lease.OnAnswer(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
 
-        _lease.OnAnswer(At(10.2), Answer(1, 4, WitnessVerdict.Wait));
-        Assert.True(_lease.Belief?.IsGranted);
+        _lease.OnResponse(At(10.2), Answer(1, 4, WitnessVerdict.Wait));
+        Assert.True(_lease.CurrentResponse?.IsGranted);
 
-        _lease.OnAnswer(At(10.3), Answer(1, 4, WitnessVerdict.Refused));
-        Assert.False(_lease.Belief?.IsGranted);
+        _lease.OnResponse(At(10.3), Answer(1, 4, WitnessVerdict.Refused));
+        Assert.False(_lease.CurrentResponse?.IsGranted);
     }
 
     [Fact]
     public void A_new_view_ends_the_grant_of_the_old_one_and_asks_at_once()
     {
         Begin(at: 10);
-        _lease.OnAnswer(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
 
         Assert.True(_lease.Observe(Seen(8, 11)));
 
-        Assert.Null(_lease.Belief);
+        Assert.Null(_lease.CurrentResponse);
         Assert.Equal(8UL, _lease.NextReport(At(10.2))?.Ring.Sequence);
-        _lease.OnAnswer(At(10.3), Answer(1, 4, WitnessVerdict.Granted));
-        Assert.Null(_lease.Belief);
+        _lease.OnResponse(At(10.3), Answer(1, 4, WitnessVerdict.Granted));
+        Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
@@ -100,10 +100,10 @@ public class WitnessLeaseTests
     {
         Begin(at: 10);
 
-        Assert.NotNull(_lease.OnAnswer(At(11), Answer(2, 4, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnAnswer(At(11), Answer(1, 8, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnAnswer(At(11), Answer(1, 4, (WitnessVerdict)9)));
-        Assert.Null(_lease.Belief);
+        Assert.NotNull(_lease.OnResponse(At(11), Answer(2, 4, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(At(11), Answer(1, 8, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(At(11), Answer(1, 4, (WitnessVerdict)9)));
+        Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public class WitnessLeaseTests
         var answer = Answer(1, 4, WitnessVerdict.Granted);
         answer.LeaseMs = uint.MaxValue;
 
-        _lease.OnAnswer(At(10.1), answer);
+        _lease.OnResponse(At(10.1), answer);
 
         Assert.True(_lease.Expire(At(16)));
     }
@@ -126,7 +126,7 @@ public class WitnessLeaseTests
 
         Assert.NotNull(report);
         Assert.Equal((2UL, 2), (report.TotalVotes, report.Members.Count));
-        Assert.NotNull(WitnessCodec.Read(report, new SessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle), out _));
+        Assert.NotNull(WitnessCodec.FromProto(report, new SessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle), out _));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public class WitnessLeaseTests
         Begin(at: 10);
         Assert.Null(_lease.NextReport(At(10.1)));
 
-        Assert.False(_lease.Observe(Seen(4, 11, 21) with { Terms = 5 }));
+        Assert.False(_lease.Observe(Seen(4, 11, 21) with { VotingNumber = 5 }));
 
         Assert.Equal(5UL, _lease.NextReport(At(10.2))?.Terms);
     }
@@ -147,29 +147,29 @@ public class WitnessLeaseTests
         var answer = Answer(1, 4, WitnessVerdict.Refused);
         answer.Terms = 7;
 
-        _lease.OnAnswer(At(10.1), answer);
-        Assert.Equal(7UL, _lease.Terms);
+        _lease.OnResponse(At(10.1), answer);
+        Assert.Equal(7UL, _lease.VotingNumber);
 
-        _lease.End();
-        _lease.Begin(At(11)); // the witness may have been started anew without its disk
-        Assert.Equal(0UL, _lease.Terms);
+        _lease.EndSession();
+        _lease.BeginSession(At(11)); // the witness may have been started anew without its disk
+        Assert.Equal(0UL, _lease.VotingNumber);
     }
 
     [Fact]
     public void Other_settings_count_for_what_is_asked_from_then_on_and_leave_what_was_granted()
     {
         Begin(at: 10);
-        _lease.OnAnswer(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
 
-        _lease.Change(
+        _lease.UpdateSettings(
             new SessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease / 2), Settle), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
 
-        Assert.Equal(TimeSpan.FromSeconds(5), _lease.Rest(At(11)));
+        Assert.Equal(TimeSpan.FromSeconds(5), _lease.Remaining(At(11)));
         Assert.Null(_lease.NextReport(At(11))); // not in the session that is over
-        _lease.Begin(At(11));
+        _lease.BeginSession(At(11));
         Assert.Equal(3UL, _lease.NextReport(At(11))?.TotalVotes);
-        _lease.OnAnswer(At(11.1), Answer(1, 4, WitnessVerdict.Granted));
-        Assert.Equal(TimeSpan.FromSeconds(Lease / 2), _lease.Rest(At(11)));
+        _lease.OnResponse(At(11.1), Answer(1, 4, WitnessVerdict.Granted));
+        Assert.Equal(TimeSpan.FromSeconds(Lease / 2), _lease.Remaining(At(11)));
     }
 
     [Theory]
@@ -183,7 +183,7 @@ public class WitnessLeaseTests
     private static WireAnswer Answer(ulong number, ulong ring, WitnessVerdict verdict) => new()
     {
         Number = number,
-        Ring = WitnessCodec.Ring(RingOf(ring, ring == 4 ? [11, 21] : [11])),
+        Ring = WitnessCodec.ConvertRing(RingOf(ring, ring == 4 ? [11, 21] : [11])),
         Verdict = verdict,
         Epoch = 3,
         LeaseMs = (uint)(Lease * 1000),
@@ -191,13 +191,13 @@ public class WitnessLeaseTests
         Reason = "because",
     };
 
-    private static Observation Seen(ulong sequence, params int[] members) =>
+    private static ViewObservation Seen(ulong sequence, params int[] members) =>
         new(new View(ViewId.Regular(RingOf(sequence, members)), Identities(members), null, [], []), false, null);
 
     private void Begin(double at)
     {
         _lease.Observe(Seen(4, 11, 21));
-        _lease.Begin(At(at));
+        _lease.BeginSession(At(at));
         Assert.Equal(1UL, _lease.NextReport(At(at))?.Number);
     }
 }

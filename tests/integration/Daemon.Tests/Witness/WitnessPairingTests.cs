@@ -48,7 +48,7 @@ public class WitnessPairingTests
     [InlineData(false, true)]
     public void Whoever_is_the_older_the_votes_are_free_only_when_nobody_believes_in_them(bool isDaemonOld, bool isWitnessOld)
     {
-        var hold = isWitnessOld ? (Lease * 1.01) + SettleTime : WitnessCluster.HoldOf(Said(11, 0)).TotalSeconds;
+        var hold = isWitnessOld ? (Lease * 1.01) + SettleTime : WitnessCluster.HoldTimeOf(Said(11, 0)).TotalSeconds;
 
         var believed = isDaemonOld ? Lease : Believed(isWitnessOld ? 0 : (uint)(hold * 1000));
 
@@ -72,9 +72,9 @@ public class WitnessPairingTests
     /// <summary>What the witness makes of the hello of a node; <paramref name="linkDown"/> 0 is an older daemon's.</summary>
     private static SessionHello Said(int member, uint linkDown)
     {
-        var wire = WitnessCodec.Write(Hello(member), "web", "n1");
+        var wire = WitnessCodec.ToProto(Hello(member), "web", "n1");
         wire.LinkDownMs = linkDown;
-        return WitnessCodec.Read(wire, out _) ?? throw new InvalidOperationException("a good hello is refused");
+        return WitnessCodec.FromProto(wire, out _) ?? throw new InvalidOperationException("a good hello is refused");
     }
 
     private static SessionHello Hello(int member) => new(
@@ -84,18 +84,18 @@ public class WitnessPairingTests
     private static double Believed(uint hold)
     {
         var lease = new WitnessLease(Hello(11), new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
-        lease.Observe(new Observation(new View(ViewId.Regular(RingOf(4, 11)), Identities(11), null, [], []), false, null));
-        lease.Begin(At(100));
+        lease.Observe(new ViewObservation(new View(ViewId.Regular(RingOf(4, 11)), Identities(11), null, [], []), false, null));
+        lease.BeginSession(At(100));
         Assert.NotNull(lease.NextReport(At(100)));
-        Assert.Null(lease.OnAnswer(At(100), new WireAnswer
+        Assert.Null(lease.OnResponse(At(100), new WireAnswer
         {
             Number = 1,
-            Ring = WitnessCodec.Ring(RingOf(4, 11)),
+            Ring = WitnessCodec.ConvertRing(RingOf(4, 11)),
             Verdict = WitnessVerdict.Granted,
             Epoch = 3,
             LeaseMs = (uint)(Lease * 1000),
             HoldMs = hold,
         }));
-        return lease.Rest(At(100)).TotalSeconds;
+        return lease.Remaining(At(100)).TotalSeconds;
     }
 }

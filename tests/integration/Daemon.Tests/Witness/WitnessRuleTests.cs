@@ -18,7 +18,7 @@ public class WitnessRuleTests
         var decision = WitnessRule.Decide(Picture(Split, All(4, 2, [11, 21], [31, 41])), At(10));
 
         Assert.Equal(RingOf(2, 11, 21), decision.Ring);
-        Assert.Contains("nodes 1, 2: preferred to nodes 3, 4", decision.Why, StringComparison.Ordinal);
+        Assert.Contains("nodes 1, 2: preferred to nodes 3, 4", decision.Reason, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -48,7 +48,7 @@ public class WitnessRuleTests
         var decision = WitnessRule.Decide(Picture(Split, All(5, 2, [11, 21])), At(10));
 
         Assert.Null(decision.Ring);
-        Assert.Contains("half", decision.Why, StringComparison.Ordinal);
+        Assert.Contains("half", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public class WitnessRuleTests
         var decision = WitnessRule.Decide(picture, At(10));
 
         Assert.Equal(RingOf(9, 21), decision.Ring);
-        Assert.Contains("goes on from the view that had the votes", decision.Why, StringComparison.Ordinal);
+        Assert.Contains("goes on from the view that had the votes", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -84,9 +84,9 @@ public class WitnessRuleTests
 
         var decision = WitnessRule.Decide(picture, At(0.1));
 
-        Assert.True(decision.WaitsAll);
-        Assert.Equal(At(0.25), decision.Recheck);
-        Assert.Contains("node 2", decision.Why, StringComparison.Ordinal);
+        Assert.True(decision.IsAwaitingReports);
+        Assert.Equal(At(0.25), decision.RecheckAt);
+        Assert.Contains("node 2", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public class WitnessRuleTests
         var after = WitnessRule.Decide(picture, At(12));
 
         Assert.Null(before.Ring);
-        Assert.Equal((RingOf(8, 12), At(12)), (before.Waits, before.Recheck));
+        Assert.Equal((RingOf(8, 12), At(12)), (before.WaitingRing, before.RecheckAt));
         Assert.Equal(RingOf(8, 12), after.Ring);
     }
 
@@ -155,8 +155,8 @@ public class WitnessRuleTests
         var early = WitnessRule.Decide(picture, At(0.2));
         var late = WitnessRule.Decide(picture, At(0.25));
 
-        Assert.True(early.WaitsAll);
-        Assert.Contains("nodes 1, 2", early.Why, StringComparison.Ordinal);
+        Assert.True(early.IsAwaitingReports);
+        Assert.Contains("nodes 1, 2", early.Reason, StringComparison.Ordinal);
         Assert.Equal(RingOf(8, 31, 41), late.Ring);
     }
 
@@ -169,7 +169,7 @@ public class WitnessRuleTests
     {
         var picture = AfterPowerOff(survivor, HeuristicsResult.None, HeuristicsResult.None) with { TieBreaker = new WitnessTieBreaker(kind, []) };
 
-        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).WaitsAll);
+        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
         Assert.Equal(RingOf(8, survivor), WitnessRule.Decide(picture, At(wait)).Ring);
     }
 
@@ -183,7 +183,7 @@ public class WitnessRuleTests
     {
         var picture = AfterPowerOff(11, (HeuristicsResult)own, (HeuristicsResult)partners);
 
-        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).WaitsAll);
+        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
         Assert.Equal(RingOf(8, 11), WitnessRule.Decide(picture, At(wait)).Ring);
     }
 
@@ -192,7 +192,7 @@ public class WitnessRuleTests
     {
         var picture = Picture(Last, [Of(11, RingOf(8, 11, 21, 31), 4, 11, 21, 31), Of(21, RingOf(4, 11, 21), 4, 11, 21)]);
 
-        Assert.True(WitnessRule.Decide(picture, At(0.2)).WaitsAll);
+        Assert.True(WitnessRule.Decide(picture, At(0.2)).IsAwaitingReports);
         Assert.Equal(8UL, WitnessRule.Decide(picture, At(0.25)).Ring?.Sequence);
     }
 
@@ -203,7 +203,7 @@ public class WitnessRuleTests
         var old = RingOf(4, 21, 31);
         var picture = Picture(Last, [Of(21, RingOf(8, 21), 3, 21), Of(31, old, 3, 21, 31)]) with { Holder = Holder(old, 21, 31) };
 
-        Assert.True(WitnessRule.Decide(picture, At(0)).WaitsAll);
+        Assert.True(WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public class WitnessRuleTests
     {
         var reports = All(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value == 4 ? report with { Heuristics = HeuristicsResult.Running } : report);
 
-        Assert.True(WitnessRule.Decide(Picture(Split, reports), At(1)).WaitsAll);
+        Assert.True(WitnessRule.Decide(Picture(Split, reports), At(1)).IsAwaitingReports);
         Assert.Equal(2UL, WitnessRule.Decide(Picture(Split, reports), At(2)).Ring?.Sequence);
     }
 
@@ -264,7 +264,7 @@ public class WitnessRuleTests
                 {
                     var reports = All(nodes, 2, parts).Where(report => (reached >> (report.Node.Value - 1) & 1) == 1).ToArray();
                     var decision = WitnessRule.Decide(Picture(algorithm, reports), At(10));
-                    var may = parts.Where(part => part.Any(member => reports.Any(report => report.Boot == (ulong)member)))
+                    var may = parts.Where(part => part.Any(member => reports.Any(report => report.Incarnation == (ulong)member)))
                         .Where(part => algorithm is Last || part.Length * 2 >= nodes).ToArray();
 
                     Assert.Equal(may.Length > 0, decision.Ring is not null);
@@ -279,7 +279,7 @@ public class WitnessRuleTests
     }
 
     /// <summary>Nodes 1 and 2 had the votes. One reports at second 0 that it is alone; the other has lost its power, and its session still stands with what it said last.</summary>
-    private static WitnessPicture AfterPowerOff(int survivor, HeuristicsResult own, HeuristicsResult partners)
+    private static WitnessSnapshot AfterPowerOff(int survivor, HeuristicsResult own, HeuristicsResult partners)
     {
         var old = RingOf(4, 11, 21);
         var dead = survivor == 11 ? 21 : 11;

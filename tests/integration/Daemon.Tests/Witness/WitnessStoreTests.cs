@@ -35,9 +35,9 @@ public sealed class WitnessStoreTests : IDisposable
     public void Who_was_without_a_grant_is_read_again()
     {
         using var store = WitnessStore.Open(_path);
-        store.Save("web", Record(5) with { Elsewhere = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
+        store.Save("web", Record(5) with { LastGrantElsewhere = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
 
-        Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.Elsewhere);
+        Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.LastGrantElsewhere);
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class WitnessStoreTests : IDisposable
         Assert.True(WitnessStore.GrantFile.TryDecode([.. older, .. SHA256.HashData(older)], out _, out var read));
 
         Assert.Equal((4UL, era, 2), (read.Epoch, read.Era, read.Members.Count));
-        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.Terms, read.Settle));
+        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.VotingNumber, read.Settle));
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class WitnessStoreTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    private static GrantRecord Record(ulong epoch) => new(epoch, RingOf(8, 11, 21), Identities(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, Terms = 7, Settle = TimeSpan.FromSeconds(2) };
+    private static GrantRecord Record(ulong epoch) => new(epoch, RingOf(8, 11, 21), Identities(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, Settle = TimeSpan.FromSeconds(2) };
 
     private void Spoil(string name)
     {

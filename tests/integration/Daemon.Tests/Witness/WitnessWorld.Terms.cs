@@ -24,13 +24,13 @@ internal sealed partial class WitnessWorld
             Node[] members = [.. _nodes.Where(node => node.IsUp && node.Ring == ring)];
             if (members.Length < ring.Members.Count) continue;
             if (!ring.IsTogether) Merge(ring, members);
-            var voters = members.Where(node => node.Lease?.Belief is { IsGranted: true }).ToArray();
+            var voters = members.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }).ToArray();
             if (voters.Length == 0) continue;
-            if (ring.Proposed == 0 && Happens(0.3)) Propose(ring, members, voters.Max(node => node.Lease!.Belief!.Epoch)); // it believes in one
-            else if (ring.Proposed != 0 && members.All(node => node.Terms >= ring.Proposed) && voters.Any(node => node.Lease!.Terms >= ring.Proposed)) BeginTerms(ring);
+            if (ring.Proposed == 0 && Happens(0.3)) Propose(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // it believes in one
+            else if (ring.Proposed != 0 && members.All(node => node.Terms >= ring.Proposed) && voters.Any(node => node.Lease!.VotingNumber >= ring.Proposed)) BeginTerms(ring);
         }
 
-        foreach (var node in _nodes.Where(node => node.Lease?.Belief is { IsGranted: true }))
+        foreach (var node in _nodes.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }))
         {
             var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.Terms); // who believes has a ring
             if (known < _inForce) TermsViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows terms {known}; in force are {_inForce}";
@@ -45,7 +45,7 @@ internal sealed partial class WitnessWorld
 
     private void Propose(RingView ring, Node[] members, ulong grant)
     {
-        ring.Proposed = Math.Max(members.Max(node => Math.Max(node.Terms, node.Lease!.Terms)), grant << QuorumTerms.NumberBitsOfGrant) + 1; // they are up
+        ring.Proposed = Math.Max(members.Max(node => Math.Max(node.Terms, node.Lease!.VotingNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // they are up
         Write(members, ring.Proposed);
     }
 
@@ -68,6 +68,6 @@ internal sealed partial class WitnessWorld
     {
         if (!node.IsUp || node.Boot != boot || node.Terms >= terms) return;
         node.Terms = terms;
-        if (node.Observation is { } seen) node.Lease!.Observe(node.Observation = seen with { Terms = terms }); // it is up
+        if (node.Observation is { } seen) node.Lease!.Observe(node.Observation = seen with { VotingNumber = terms }); // it is up
     }
 }

@@ -64,7 +64,7 @@ internal sealed partial class WitnessWorld
 
     public int Grants { get; private set; }
 
-    public bool SomebodyBelieves => _nodes.Any(node => node.Lease?.Belief is { IsGranted: true });
+    public bool SomebodyBelieves => _nodes.Any(node => node.Lease?.CurrentResponse is { IsGranted: true });
 
     public void Run()
     {
@@ -156,7 +156,7 @@ internal sealed partial class WitnessWorld
     private SessionHello RandomHello(Node node)
     {
         var lease = TimeSpan.FromSeconds(_random.Next(4) == 0 ? LongLeaseSeconds : LeaseSeconds);
-        return new SessionHello(node.Id, node.Boot, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { SaysTerms = true };
+        return new SessionHello(node.Id, node.Boot, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
     }
 
     /// <summary>The settings change while the node runs: it keeps what it was granted, and begins a new session.</summary>
@@ -164,7 +164,7 @@ internal sealed partial class WitnessWorld
     {
         if (node.Session is { } session) DropSession(node, session);
         node.Hello = RandomHello(node);
-        node.Lease!.Change(node.Hello, Votes); // it is up
+        node.Lease!.UpdateSettings(node.Hello, Votes); // it is up
     }
 
     private void Crash(Node node)
@@ -201,7 +201,7 @@ internal sealed partial class WitnessWorld
     private RingView Form(Node[] members)
     {
         ViewMember[] ordered = [.. members.OrderBy(node => node.Id).Select(node => new ViewMember(node.Id, node.Boot))];
-        return new RingView(new RingId(ordered[0].Node, _sequence += 4, ordered[0].Boot), ordered);
+        return new RingView(new RingId(ordered[0].Node, _sequence += 4, ordered[0].Incarnation), ordered);
     }
 
     /// <summary>A node that is on its way into another view arrives there no later than it was due already.</summary>
@@ -224,7 +224,7 @@ internal sealed partial class WitnessWorld
         }
 
         var view = new View(ViewId.Regular(pending.Ring.Id), pending.Ring.Members, null, [], []);
-        node.Observation = new Observation(view, _random.Next(2) == 0, null) { Terms = node.Terms };
+        node.Observation = new ViewObservation(view, _random.Next(2) == 0, null) { VotingNumber = node.Terms };
         node.Lease!.Observe(node.Observation); // it is up
         Tick(node);
     }
@@ -233,13 +233,13 @@ internal sealed partial class WitnessWorld
     {
         if (node.Lease is not { } lease) return;
         var now = NodeNow(node);
-        lease.Expire(now + WitnessClient.TickPace);
+        lease.Expire(now + WitnessClient.TickInterval);
         if (node.Session is { } silent && lease.IsSilent(now)) DropSession(node, silent);
         if (node.Session is null && node.ReachesWitness && _witness is not null) Connect(node, lease, now);
         if (node.Session is not { } session || lease.NextReport(now) is not { } report) return;
         Send(node, () =>
         {
-            if (_witness is not { } witness || WitnessCodec.Read(report, node.Hello!, out _) is not { } read) return; // a node that sends has said hello
+            if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return; // a node that sends has said hello
             if (witness.Report(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null) witness.Disconnect(session);
             Evaluate(witness);
         });
@@ -250,14 +250,14 @@ internal sealed partial class WitnessWorld
         var session = ++_sessions;
         var hello = node.Hello!; // it was started
         node.Session = session;
-        lease.Begin(now);
+        lease.BeginSession(now);
         Send(node, () => _witness?.Connect(WitnessNow, session, hello));
     }
 
     private void DropSession(Node node, ulong session)
     {
         node.Session = null;
-        node.Lease?.End();
+        node.Lease?.EndSession();
         var at = _now + (_random.NextDouble() * 5);
         _wire.Add((at, () => _witness?.Disconnect(session)));
     }
@@ -301,10 +301,10 @@ internal sealed partial class WitnessWorld
         foreach (var answer in answers)
         {
             if (_nodes.FirstOrDefault(node => node.Session == answer.Session) is not { } node) continue;
-            WireAnswer wire = WitnessCodec.Write(answer);
+            WireAnswer wire = WitnessCodec.ToProto(answer);
             Send(node, () =>
             {
-                if (node.Session == answer.Session && node.Lease is { } lease) lease.OnAnswer(NodeNow(node), wire);
+                if (node.Session == answer.Session && node.Lease is { } lease) lease.OnResponse(NodeNow(node), wire);
             });
         }
     }
@@ -315,7 +315,7 @@ internal sealed partial class WitnessWorld
         foreach (var node in _nodes)
         {
             var current = _beliefs.Find(belief => belief.Node == node && belief.End is null);
-            var ring = node.Lease?.Belief is { IsGranted: true } ? node.Ring : null;
+            var ring = node.Lease?.CurrentResponse is { IsGranted: true } ? node.Ring : null;
             if (current is not null && current.Ring != ring) End(current);
             if (ring is null || current?.Ring == ring) continue;
             Grants++;
@@ -359,7 +359,7 @@ internal sealed partial class WitnessWorld
 
         public RingView? Ring { get; set; }
 
-        public Observation? Observation { get; set; }
+        public ViewObservation? Observation { get; set; }
 
         /// <summary>Newest terms on its disk.</summary>
         public ulong Terms { get; set; }
@@ -385,6 +385,6 @@ internal sealed partial class WitnessWorld
         public double? End { get; set; }
 
         public override string ToString() =>
-            $"node {Node.Id} believes for {Ring.Id} of {string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Boot}"))} since {Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
+            $"node {Node.Id} believes for {Ring.Id} of {string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Incarnation}"))} since {Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
     }
 }

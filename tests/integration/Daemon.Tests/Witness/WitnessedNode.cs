@@ -46,15 +46,15 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
     {
         var quorum = witness is null ? "" : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
         var result = ConfigurationReader.Read(Path.Combine(_directory.FullName, "m.yaml"), Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
-        Assert.Empty(result.Mistakes.Select(mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
         return result.Configuration!;   // no mistakes, as just seen
     }
 
     public void Start(ClusterConfiguration configuration)
     {
         var self = configuration.Nodes[0];
-        var boot = new BootId(1, 0xabcdef);
-        var start = new NodeStart(
+        var boot = new IncarnationId(1, 0xabcdef);
+        var start = new NodeStartOptions(
             configuration.LinkOptions(self.Id, [new ClusterKey(1, true, SHA256.HashData("k"u8))]), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null,
             ClusterConfiguration.GroupOptions(self.Id), boot, 0, 1024, 1);
         Host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id }, start, new AesGcmSuite(), this, this);
@@ -77,11 +77,11 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
         Granted.Enqueue(state.WitnessGranted);
     }
 
-    public void HostFact(RingHostFact fact)
+    public void OnHostEvent(RingHostEvent hostEvent)
     {
     }
 
-    public void BatchEnd()
+    public void OnBatchEnd()
     {
     }
 

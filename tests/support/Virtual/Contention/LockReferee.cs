@@ -18,7 +18,7 @@ internal sealed class LockReferee(World world)
 
     private readonly Dictionary<string, List<WorkerLock>> _holders = [];
     private readonly Dictionary<string, byte[]?> _written = [];
-    private readonly Dictionary<(RingId Ring, Place Place), (ulong Table, Host Host, List<string> Lines)> _tables = [];
+    private readonly Dictionary<(RingId Ring, LogPosition Place), (ulong Table, Host Host, List<string> Lines)> _tables = [];
 
     /// <summary>Faults are over, and all are together: nobody loses anything any more.</summary>
     public bool IsCalm { get; set; }
@@ -46,7 +46,7 @@ internal sealed class LockReferee(World world)
         var beside = 0;
         foreach (var other in holders)
         {
-            if (other == one || !other.IsActing || LockModes.GoTogether(other.Held!.Value, one.Held!.Value) || (one.Slots > 1 && ++beside < one.Slots)) continue;   // both act
+            if (other == one || !other.IsActing || LockModes.AreCompatible(other.Held!.Value, one.Held!.Value) || (one.Slots > 1 && ++beside < one.Slots)) continue;   // both act
             throw new PromiseBrokenException("I44", $"{one.Worker} has {one} while {other.Worker} has {other}");
         }
 
@@ -75,7 +75,7 @@ internal sealed class LockReferee(World world)
     /// <summary>I49: who has lost its locks was cut off, or its clock was not well, or an operator wanted it.</summary>
     public void Lost(Worker worker, string why, LockCall call, bool isMoving)
     {
-        if (worker.Ids.Any(id => Revoked.Contains(id) || Revoked.Contains(id with { Boot = 0 }))) return;
+        if (worker.Ids.Any(id => Revoked.Contains(id) || Revoked.Contains(id with { Incarnation = 0 }))) return;
         if (IsCalm) throw new PromiseBrokenException("I49", $"nothing fails, and {worker} has lost its locks: {why}");
         if (worker.HasTime && !isMoving && call.Daemon == worker.Host && !call.IsBroken && world.Words is not null && Math.Max(call.Daemon.LastWithoutQuorum, _lastForgotten) < call.Began) throw new PromiseBrokenException("I49", $"{worker} has time left, its node was quorate all the time, and it has lost its locks: {why}");
     }
@@ -83,8 +83,8 @@ internal sealed class LockReferee(World world)
     /// <summary>I47: at one place of the order all members have the same table.</summary>
     public void Look(Host host, MembershipNode node)
     {
-        var place = (host.View!.Id.Ring, node.LocksPlace);   // not null: the locks live in a view
-        if (node.LocksPlace.Era > _era) BeginEra(host.View, node.LocksPlace.Era);
+        var place = (host.View!.Id.Ring, node.LocksPosition);   // not null: the locks live in a view
+        if (node.LocksPosition.Era > _era) BeginEra(host.View, node.LocksPosition.Era);
         var writer = new StateWriter();
         ((ILargeTable)node.Locks).WriteDigest(writer);
         var table = BitConverter.ToUInt64(writer.ToArray());
@@ -92,7 +92,7 @@ internal sealed class LockReferee(World world)
         var lines = world.TraceSink is null ? [] : Lines(node);
         if (_tables.TryAdd(place, (table, host, lines)) || _tables[place].Table == table) return;
         var (_, other, those) = _tables[place];
-        throw new PromiseBrokenException("I47", $"at {place.LocksPlace} nodes {other.Id} and {host.Id} have different locks{(lines.Count == 0 ? "" : $": {string.Join("; ", those.Except(lines))}; and {string.Join("; ", lines.Except(those))}")}");
+        throw new PromiseBrokenException("I47", $"at {place.LocksPosition} nodes {other.Id} and {host.Id} have different locks{(lines.Count == 0 ? "" : $": {string.Join("; ", those.Except(lines))}; and {string.Join("; ", lines.Except(those))}")}");
     }
 
     /// <summary>Where nobody is left who had the newest table an older one counts, with the values and the locks that it has.</summary>
@@ -109,5 +109,5 @@ internal sealed class LockReferee(World world)
 
     /// <summary>What a trace tells of a table: a line for each place at a name, with the value of that.</summary>
     private static List<string> Lines(MembershipNode node) =>
-        [.. node.Locks.After("").SelectMany(static name => name.Lines.Select(line => $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] {line.Session.Node}.{line.Session.Number}#{line.Request} has {line.Held} wants {line.Wanted} token {line.Token:x}"))];
+        [.. node.Locks.LocksAfter("").SelectMany(static name => name.Entries.Select(line => $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] {line.Session.Node}.{line.Session.Number}#{line.Request} has {line.Held} wants {line.Wanted} token {line.Token:x}"))];
 }

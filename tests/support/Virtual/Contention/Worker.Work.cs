@@ -115,8 +115,8 @@ internal sealed partial class Worker
         Trace($"asks for {string.Join("; ", locks)}");
         call.Say((node, session) =>
         {
-            if (node.AcquireLocks(call.Daemon.Local, session, [.. locks.Select(one => one.Question(session))], call.Daemon) == LockAnswer.Taken) return;
-            foreach (var one in locks) call.Tell(() => Take(call, new LockNews(call.Id, one.Request, LockNewsKind.Busy)));
+            if (node.AcquireLocks(call.Daemon.Local, session, [.. locks.Select(one => one.Question(session))], call.Daemon) == LockSubmitResult.Accepted) return;
+            foreach (var one in locks) call.Tell(() => Take(call, new LockEvent(call.Id, one.Request, LockEventKind.Busy)));
         });
     }
 
@@ -125,12 +125,12 @@ internal sealed partial class Worker
         var (call, mode, waits) = (_call!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));   // there is a session: it has a lock
         if (mode == one.Mode) return;
         one.IsConverting = true;
-        one.Held = LockModes.Common(one.Held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
+        one.Held = LockModes.ModeDuringConversion(one.Held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
         Trace($"wants {mode} of {one}");
         call.Say((node, session) =>
         {
-            if (node.ConvertLock(call.Daemon.Local, session, new LockOperation.Convert(session, one.Request, mode, waits), call.Daemon) != LockAnswer.Taken)
-                call.Tell(() => Take(call, new LockNews(call.Id, one.Request, LockNewsKind.Busy)));
+            if (node.ConvertLock(call.Daemon.Local, session, new LockOperation.Convert(session, one.Request, mode, waits), call.Daemon) != LockSubmitResult.Accepted)
+                call.Tell(() => Take(call, new LockEvent(call.Id, one.Request, LockEventKind.Busy)));
         });
     }
 
@@ -183,11 +183,11 @@ internal sealed partial class Worker
     /// <summary>An operator takes all locks from somebody.</summary>
     private void Revoke() => Host.TellNode(Host.Generation, node =>
     {
-        var lines = node.Locks.Lines.ToList();
+        var lines = node.Locks.Entries.ToList();
         if (lines.Count == 0) return;
         var session = lines[_random.Next(lines.Count)].Session;
         _referee.Revoked.Add(session);
-        if (node.Quorum.RulesNumber == 0) _referee.Revoked.Add(session with { Boot = 0 });   // by the first rules the word names no start of the daemon
+        if (node.Quorum.ProtocolVersion == 0) _referee.Revoked.Add(session with { Incarnation = 0 });   // by the first rules the word names no start of the daemon
         node.RevokeLocks(Host.Local, session, Host);
     });
 }

@@ -54,7 +54,7 @@ internal sealed partial class Worker : ILockProgram
     public bool Is(Host daemon, uint session, int generation) => _call?.Is(daemon, session, generation) == true;
 
     /// <inheritdoc/>
-    public void Hear(LockNews news)
+    public void Hear(LockEvent news)
     {
         if (_call is { } call) call.Tell(() => Take(call, news));
     }
@@ -112,28 +112,28 @@ internal sealed partial class Worker : ILockProgram
         }
     }
 
-    private void Take(LockCall call, LockNews news)
+    private void Take(LockCall call, LockEvent news)
     {
         if (call != _call) return;   // what a daemon says that was left does not count
-        if (news.What == LockNewsKind.Lost) Lose("its daemon says so");
-        else if (news.What == LockNewsKind.Resumed) Arrive();
-        else if (news.What == LockNewsKind.Granted) _foundThere?.Add(news.Request);
+        if (news.Kind == LockEventKind.Lost) Lose("its daemon says so");
+        else if (news.Kind == LockEventKind.Resumed) Arrive();
+        else if (news.Kind == LockEventKind.Granted) _foundThere?.Add(news.Request);
         if (!_locks.TryGetValue(news.Request, out var one))
         {
-            if (news.What == LockNewsKind.Granted && _foundThere is null) SayRelease(news.Request);   // it was given back to the last daemon, maybe too late
+            if (news.Kind == LockEventKind.Granted && _foundThere is null) SayRelease(news.Request);   // it was given back to the last daemon, maybe too late
             return;
         }
 
-        switch (news.What)
+        switch (news.Kind)
         {
-            case LockNewsKind.Granted: Grant(one, news); break;
-            case LockNewsKind.Busy or LockNewsKind.Deadlock: Refuse(one, news.What); break;
-            case LockNewsKind.Wanted: Answer(one); break;
+            case LockEventKind.Granted: Grant(one, news); break;
+            case LockEventKind.Busy or LockEventKind.Deadlock: Refuse(one, news.Kind); break;
+            case LockEventKind.Wanted: Answer(one); break;
             default: break;
         }
     }
 
-    private void Grant(WorkerLock one, LockNews news)
+    private void Grant(WorkerLock one, LockEvent news)
     {
         if (one.IsGranted && (_foundThere is not null || (news.Mode == one.Mode && news.Token == one.Token))) return;   // another daemon says so too
         if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} hears again that it has {one}");
@@ -151,7 +151,7 @@ internal sealed partial class Worker : ILockProgram
         _referee.Begin(one);
     }
 
-    private void Refuse(WorkerLock one, LockNewsKind why)
+    private void Refuse(WorkerLock one, LockEventKind why)
     {
         if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} is refused {one} ({why}), which it has");
         Trace($"is refused {one}: {why}");

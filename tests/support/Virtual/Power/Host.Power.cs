@@ -86,7 +86,7 @@ public sealed partial class Host
         node.OnWatchdog(Local, Watchdog.Time, this);
     }
 
-    void INodeObserver.Power(PowerOrder order)
+    void INodeObserver.RunFencingAction(PowerOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
         if (_world.TraceSink is not null) _world.Trace(this, $"has its keeper do {order.Deed} to node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");

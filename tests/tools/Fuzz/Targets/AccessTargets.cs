@@ -59,7 +59,7 @@ internal sealed class WitnessHelloTarget : Target
     {
         var bytes = input.ToArray();
         if (Protobuf.Read(WitnessHello.Parser, bytes) is not { } message) return 1;
-        if (WitnessCodec.Read(message, out var why) is not null) return 0;
+        if (WitnessCodec.FromProto(message, out var why) is not null) return 0;
         return 2 + Sentences.Find(Texts, why);
     }
 
@@ -90,7 +90,7 @@ internal sealed class WitnessReportTarget : Target
 {
     private static readonly string[] Texts = ["report 0", "without a ring", "heuristics", "members are not 1", "not ascending", "itself", "representative"];
 
-    private readonly SessionHello _from = WitnessCodec.Read(WitnessHelloTarget.Hello(), out _)!; // a good one
+    private readonly SessionHello _from = WitnessCodec.FromProto(WitnessHelloTarget.Hello(), out _)!; // a good one
 
     public override string Name => "witness/report";
 
@@ -119,7 +119,7 @@ internal sealed class WitnessReportTarget : Target
     {
         var bytes = input.ToArray();
         if (Protobuf.Read(WitnessReport.Parser, bytes) is not { } message) return 1;
-        if (WitnessCodec.Read(message, _from, out var why) is not null) return 0;
+        if (WitnessCodec.FromProto(message, _from, out var why) is not null) return 0;
         return 2 + Sentences.Find(Texts, why);
     }
 
@@ -166,10 +166,10 @@ internal sealed class RoleTarget : Target
         string[] lines = Encoding.UTF8.GetString(input).Split('\n');
         List<RoleGrant> grants = [.. lines.Select((line, i) => RoleGrant.Parse(RoleText.Grantable[i % RoleText.Grantable.Count], line, $"api.roles[{i}]")).OfType<RoleGrant>()];
         if (grants.Count == 0) return 0;
-        var book = new RoleBook(grants, Accounts, 990);
-        if (book.Decide(new Caller.Stranger()).Role != Role.Unspecified) throw new BrokenPromiseException("a stranger has a role");
-        var process = book.Decide(new Caller.Process(new UnixPeer(1, 1000, 1000), [50]));
-        var certificate = book.Decide(new Caller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
+        var book = new RoleAssignments(grants, Accounts, 990);
+        if (book.ResolveRole(new Caller.Anonymous()).Role != Role.Unspecified) throw new BrokenPromiseException("a stranger has a role");
+        var process = book.ResolveRole(new Caller.Process(new UnixPeer(1, 1000, 1000), [50]));
+        var certificate = book.ResolveRole(new Caller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
         if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != Grantee.Certificate)) throw new BrokenPromiseException("a role that no entry grants");
         return process.Role != Role.Unspecified ? 3 : certificate.Role != Role.Unspecified ? 2 : 1;
     }

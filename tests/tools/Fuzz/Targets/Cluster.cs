@@ -53,9 +53,9 @@ internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
 
         public long Malformed { get; private set; }
 
-        public void Fact(NodeFact fact)
+        public void LogEvent(NodeLogEvent nodeEvent)
         {
-            if (fact is NodeFact.Ring { Fact: TotemFact.Malformed }) Malformed++;
+            if (nodeEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Malformed }) Malformed++;
         }
     }
 }
@@ -68,7 +68,7 @@ internal sealed class Forger : IDisposable
     private readonly ICipher _traffic;
     private readonly ICipher _handshake;
     private readonly KeyRing _ring;
-    private readonly BootId _boot;
+    private readonly IncarnationId _boot;
     private readonly byte[] _datagram = new byte[ushort.MaxValue];
     private ulong _counter = 1_000_000;
 
@@ -76,8 +76,8 @@ internal sealed class Forger : IDisposable
     {
         _boot = cluster.Nodes[1].Boot;
         _ring = new KeyRing([Cluster.Key], "fuzz", cluster.Ciphers());
-        _traffic = _ring.Traffic(0, Sender, _boot, Cluster.A, SealAlgorithm.AesGcm);
-        _handshake = _ring.Handshake(0);
+        _traffic = _ring.CreateTrafficCipher(0, Sender, _boot, Cluster.A, SealAlgorithm.AesGcm);
+        _handshake = _ring.HandshakeCipher(0);
     }
 
     /// <summary>A datagram with this body; valid until the next call.</summary>

@@ -44,12 +44,12 @@ internal sealed class UnitsTarget : Target
         switch ((input[0] - '0') & 3)
         {
             case 0:
-                if (!Units.TryDuration(text, out var duration)) return 1;
-                return Units.TryDuration(Units.Text(duration), out var again) && again == duration ? 0 : throw new BrokenPromiseException("a duration is written otherwise than it is read");
+                if (!Units.TryParseDuration(text, out var duration)) return 1;
+                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new BrokenPromiseException("a duration is written otherwise than it is read");
             case 1:
-                if (!Units.TrySize(text, out var size)) return 3;
-                return Units.TrySize(Units.Text(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size is written otherwise than it is read");
-            case 2: return Units.TryEndPoint(text, out _) ? 4 : 5;
+                if (!Units.TryParseSize(text, out var size)) return 3;
+                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size is written otherwise than it is read");
+            case 2: return Units.TryParseEndPoint(text, out _) ? 4 : 5;
             default: return ForeignAddress.Parse(text) is null ? 7 : 6;
         }
     }
@@ -95,7 +95,7 @@ internal sealed class DurationTarget : Target
                     _ = Durations.Format(duration);
                     return duration >= TimeSpan.Zero ? 0 : throw new BrokenPromiseException("a duration below zero");
                 case 1:
-                    var size = Values.Size("--size", text, 0, 1 << 20);
+                    var size = OptionValues.ParseSize("--size", text, 0, 1 << 20);
                     return size is >= 0 and <= 1 << 20 ? 2 : throw new BrokenPromiseException("a size beyond its limits");
                 default:
                     return ConfigInitCommand.Parse(text).Count > 0 ? 4 : throw new BrokenPromiseException("a list without nodes");
@@ -202,7 +202,7 @@ internal sealed class CliArgumentsTarget : Target
     {
         public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new BrokenPromiseException("parsing connects");
 
-        public int? ProcessOf(string socket) => throw new BrokenPromiseException("parsing connects");
+        public int? GetListenerProcessId(string socket) => throw new BrokenPromiseException("parsing connects");
     }
 }
 

@@ -24,7 +24,7 @@ internal static class Yaml
     }.Select(Encoding.UTF8.GetBytes)];
 
     /// <summary>The reason of the first mistake.</summary>
-    public static int ReasonOf(IReadOnlyList<Mistake> mistakes)
+    public static int ReasonOf(IReadOnlyList<ConfigurationError> mistakes)
     {
         if (mistakes.Count == 0) return 0;
         if (mistakes.Any(mistake => mistake.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || mistake.Text.Contains("nested deeper", StringComparison.Ordinal))) return 8;
@@ -39,7 +39,7 @@ internal static class Yaml
     }
 
     /// <summary>Every mistake is one line with a place and a remedy.</summary>
-    public static void Check(IReadOnlyList<Mistake> mistakes)
+    public static void Check(IReadOnlyList<ConfigurationError> mistakes)
     {
         foreach (var mistake in mistakes)
         {
@@ -74,7 +74,7 @@ internal abstract class YamlTarget : Target
     }
 
     /// <summary>True when there is a configuration.</summary>
-    protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<Mistake> mistakes);
+    protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes);
 }
 
 /// <summary>The configuration of a cluster.</summary>
@@ -122,10 +122,10 @@ internal sealed class ConfigurationTarget : YamlTarget
         yield return Yaml.Text("nothing", "# nothing\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<Mistake> mistakes)
+    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes)
     {
         var result = ConfigurationReader.Read("membership.yaml", input, null);
-        mistakes = result.Mistakes;
+        mistakes = result.Errors;
         return result.Configuration is not null;
     }
 }
@@ -153,11 +153,11 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
         yield return Yaml.Text("nothing", "#\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<Mistake> mistakes)
+    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes)
     {
-        var list = new MistakeList("witness.yaml");
+        var list = new ConfigurationErrorList("witness.yaml");
         var configuration = WitnessServerConfiguration.Read("witness.yaml", input, list);
-        mistakes = list.Mistakes;
+        mistakes = list.Errors;
         return configuration is not null;
     }
 }
@@ -165,7 +165,7 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 /// <summary>A corosync.conf, and the configuration made from it, which must be one.</summary>
 internal sealed class CorosyncTarget : Target
 {
-    private static readonly ImportChoices Choices = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+    private static readonly ImportOptions Choices = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override string Name => "import/corosync";
 
@@ -227,11 +227,11 @@ internal sealed class CorosyncTarget : Target
     {
         var notes = new List<ImportNote>();
         var root = CorosyncFile.Read(input.ToArray(), notes);
-        if (notes.Exists(note => note.IsMistake)) return 1;
-        _ = CorosyncImport.HostNames(root);
-        if (CorosyncImport.Run(root, Choices, notes) is not { } imported) return notes.Exists(note => note.IsMistake) ? 2 : throw new BrokenPromiseException("no configuration and no mistake");
+        if (notes.Exists(note => note.IsError)) return 1;
+        _ = CorosyncImport.FindHostNames(root);
+        if (CorosyncImport.Run(root, Choices, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new BrokenPromiseException("no configuration and no mistake");
         var text = imported.Render(notes);
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(text), null);
-        return read.Mistakes.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Mistakes[0].Path} {read.Mistakes[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 }

@@ -82,7 +82,7 @@ internal sealed class GroupMessageTarget : Target
         var sender = input[0] == 3 ? Three : input[0] % 2 == 0 ? Two : One;
         if (input[0] == 3) Join();
         var ring = new RingId(new NodeId(1), _ring, 11);
-        _node.OnMessage(new Delivery(ring, new Seq(5), 0, sender.Node, sender.Boot, 1, DeliveryLevel.Agreed, 2), input[1..], _effects);
+        _node.OnMessage(new Delivery(ring, new Seq(5), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 2), input[1..], _effects);
         if (input[0] == 3) End();
         for (var i = 0; i < Errors.Length; i++)
         {
@@ -116,11 +116,11 @@ internal sealed class GroupMessageTarget : Target
         var ring = new RingId(new NodeId(1), _ring, 11);
         _node.OnView(new View(ViewId.Regular(ring), [One, Two], null, [One, Two], []), _effects);
         var list = List();
-        foreach (var member in new[] { One, Two }) _node.OnMessage(new Delivery(ring, new Seq(1), 0, member.Node, member.Boot, 1, DeliveryLevel.Agreed, 2), list, _effects);
+        foreach (var member in new[] { One, Two }) _node.OnMessage(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), list, _effects);
         foreach (var member in new[] { One, Two })
         {
             for (byte slot = 1; slot <= 3; slot++)
-                _node.OnMessage(new Delivery(ring, new Seq(2), 0, member.Node, member.Boot, slot, DeliveryLevel.Agreed, 2), [2, slot, slot, 100, .. "alpha"u8], _effects);
+                _node.OnMessage(new Delivery(ring, new Seq(2), 0, member.Node, member.Incarnation, slot, DeliveryLevel.Agreed, 2), [2, slot, slot, 100, .. "alpha"u8], _effects);
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class JoinListTarget : Target
         if (input.IsEmpty) return 1;
         var lists = new JoinLists();
         lists.Begin(View);
-        return lists.Take(new Delivery(Ring, new Seq(1), 0, Member.Node, Member.Boot, 1, DeliveryLevel.Agreed, 2), input) switch
+        return lists.AddPart(new Delivery(Ring, new Seq(1), 0, Member.Node, Member.Incarnation, 1, DeliveryLevel.Agreed, 2), input) switch
         {
             null => 0,
             GroupError.Malformed => 1,

@@ -129,7 +129,7 @@ internal sealed class WireReaderTarget : Target
                 while (fields.Next())
                 {
                     var inner = new WireReader(fields.Bytes);
-                    while (inner.Next()) _ = BenchStamp.TryRead(inner.Bytes, out _);
+                    while (inner.Next()) _ = BenchHeader.TryRead(inner.Bytes, out _);
                 }
             }
 
@@ -186,9 +186,9 @@ internal sealed class GroupResponseTarget : Target
     private static void Take(in SessionEvent happened)
     {
         var decoder = new SessionDecoder();
-        if (happened.Kind is GroupEvent.EventOneofCase.Receipts) _ = decoder.Receipt(happened.Body, out _);
+        if (happened.Kind is GroupEvent.EventOneofCase.Receipts) _ = decoder.DecodeReceipt(happened.Body, out _);
         if (happened.Kind is not GroupEvent.EventOneofCase.Message) return;
-        _ = decoder.Messages(happened).Keep(out var following);
+        _ = decoder.DecodeMessages(happened).CopyRemaining(out var following);
         try
         {
             while (following.Count > 0) _ = following.Next();
@@ -236,7 +236,7 @@ internal sealed class RingEventsTarget : Target
         {
             var cursor = new RingCursor(new SubscribeOptions());
             var events = cursor.Accept(response);
-            cursor.ThrowIfCut();
+            cursor.ThrowIfDisconnected();
             for (var i = 1; i < events.Count; i++)
             {
                 if (events[i].Position <= events[i - 1].Position) throw new BrokenPromiseException("events that do not ascend");

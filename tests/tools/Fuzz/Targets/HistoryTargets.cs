@@ -61,12 +61,12 @@ internal sealed class HistoryFileTarget : DiskTarget
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        Write(ChronicleFile.Name, input);
+        Write(HistoryFile.Name, input);
         Write(FencingHistory.Name, input);
         var fencing = new FencingHistory(Folder, node => $"{node}", text => text, Unreadable, TimeProvider.System);
-        fencing.Read();
+        fencing.Load();
 
-        var bytes = new ChronicleFile(Folder, Unreadable).Read().Sum(happened => happened.ToProto().ToByteArray().Length + 1)
+        var bytes = new HistoryFile(Folder, Unreadable).Read().Sum(happened => happened.ToProto().ToByteArray().Length + 1)
             + fencing.Events.Sum(happened => happened.ToProto().ToByteArray().Length + 1);
         return bytes > 0 ? 0 : 1;
     }
@@ -100,7 +100,7 @@ internal class ReplayFileTarget : DiskTarget
         [ResourceBench.After(0, 1).Log.Steps, ResourceBench.After(QuorumOptions.ThirdRules, 4).Log.Steps];
 
     protected static byte[] FileOf(IReadOnlyList<DecisionStep> steps) =>
-        DecisionFile.Of(new NodeId(1), steps, isCut: false, default, DateTimeOffset.UnixEpoch).ToBytes();
+        DecisionFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();
 }
 
 /// <summary>

@@ -14,7 +14,7 @@ namespace Membership.Fuzz.Targets;
 internal abstract class ImportTarget : Target
 {
     /// <summary>The machines of all of them.</summary>
-    protected static readonly ImportChoices Choices = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+    protected static readonly ImportOptions Choices = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override IReadOnlyList<string> Reasons { get; } = ["imported", "refused"];
 
@@ -32,9 +32,9 @@ internal abstract class ImportTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         var notes = new List<ImportNote>();
-        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsMistake) ? 1 : throw new BrokenPromiseException("no configuration and no mistake");
+        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new BrokenPromiseException("no configuration and no mistake");
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(imported.Render(notes)), null);
-        return read.Mistakes.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Mistakes[0].Path} {read.Mistakes[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 
     protected abstract ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes);
@@ -92,9 +92,9 @@ internal sealed class RouterTarget : ImportTarget
 
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
-        var text = ForeignText.Decode(input);
-        IReadOnlyList<RouterMachine> machines = KeepalivedFile.Is(text)
-            ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.Lines("keepalived.conf", input), notes), ThisMachine.Unknown, notes)]
+        var text = TextFileDecoder.Decode(input);
+        IReadOnlyList<RouterHost> machines = KeepalivedFile.Recognizes(text)
+            ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes), LocalHost.Unknown, notes)]
             : UcarpImport.Run("rc.local", UcarpFile.Read("rc.local", text), notes);
         return new RouterConfiguration("files", "a password", machines).Translate(Choices, notes);
     }

@@ -74,15 +74,15 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
     protected override IEnumerable<byte[]> Examples => new KeeperCommand[]
     {
         new KeeperCommand.Hello("n1", "1f", "0.1.0"), new KeeperCommand.Start("db", 1, "process", """{"command":["/bin/true"]}""", 1000),
-        new KeeperCommand.Stop("db", 1, 500), new KeeperCommand.Leave(), new KeeperCommand.Seek("ip", "ip", """{"a":"b"}"""),
-        new KeeperCommand.Look(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
-        new KeeperCommand.Power(1, "n2", PowerAction.Off,
-            [[new PowerDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
-        new KeeperCommand.Guard("device", true),
-    }.Select(KeeperJson.Line);
+        new KeeperCommand.Stop("db", 1, 500), new KeeperCommand.Leave(), new KeeperCommand.AddScanTarget("ip", "ip", """{"a":"b"}"""),
+        new KeeperCommand.Scan(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
+        new KeeperCommand.Fence(1, "n2", PowerAction.Off,
+            [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
+        new KeeperCommand.ConfigureWatchdog("device", true),
+    }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
-        KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.Line(Checked(command)) : null;
+        KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.SerializeLine(Checked(command)) : null;
 }
 
 /// <summary>What the daemon reads from the keeper.</summary>
@@ -92,16 +92,16 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
 
     protected override IEnumerable<byte[]> Examples => new KeeperEvent[]
     {
-        new KeeperEvent.Holding([new KeptResource("db", 1, HeldState.Running, "", false)], "0.1.0"), new KeeperEvent.Running("db", 1),
+        new KeeperEvent.Inventory([new HeldResourceStatus("db", 1, HeldState.Running, "", false)], "0.1.0"), new KeeperEvent.Running("db", 1),
         new KeeperEvent.Stopped("db", 1, "exit 1", true, false), new KeeperEvent.Leaving(), new KeeperEvent.Rejected("no"),
-        new KeeperEvent.Seen(1, ["db"], [new SeenRemark("db", "a", "b", "c")]),
-        new KeeperEvent.Troubled("db", 1, HeldTrouble.Stuck, "busy"),
-        new KeeperEvent.Possible("db", 1), new KeeperEvent.Probed(1, true), new KeeperEvent.Powered(1, PowerState.Off, ""),
-        new KeeperEvent.Guarded(5000, ""),
-    }.Select(KeeperJson.Line);
+        new KeeperEvent.ScanResult(1, ["db"], [new ScanWarning("db", "a", "b", "c")]),
+        new KeeperEvent.Troubled("db", 1, HeldResourceProblem.Stuck, "busy"),
+        new KeeperEvent.PrerequisitesRestored("db", 1), new KeeperEvent.ProbeResult(1, true), new KeeperEvent.FenceResult(1, PowerState.Off, ""),
+        new KeeperEvent.WatchdogStatus(5000, ""),
+    }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
-        KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.Line(Checked(reported)) : null;
+        KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.SerializeLine(Checked(reported)) : null;
 }
 
 /// <summary>Tokens that make mutations of JSON reach the code behind the syntax check.</summary>

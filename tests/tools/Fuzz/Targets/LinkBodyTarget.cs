@@ -36,16 +36,16 @@ internal sealed class LinkBodyTarget : Target, IDisposable
     {
         foreach (var kind in new[] { BodyKind.Heartbeat, BodyKind.Probe, BodyKind.ProbeReply })
         {
-            var body = Targeted(kind, Report.Bytes);
-            new Report(5, true, 1, new NodeSet(3), 1000, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
+            var body = Targeted(kind, ConnectivityReport.Bytes);
+            new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
             yield return new Seed(kind.ToString().ToLowerInvariant(), body);
         }
 
-        foreach (var kind in new[] { BodyKind.NamedHeartbeat, BodyKind.NamedProbe, BodyKind.NamedProbeReply })
+        foreach (var kind in new[] { BodyKind.HeartbeatWithIds, BodyKind.ProbeWithIds, BodyKind.ProbeReplyWithIds })
         {
-            var report = new Report(5, true, 1, new NodeSet(3), 1000, 0, 0);
-            var body = Targeted(kind, report.NamedBytes);
-            report.WriteNamed(body.AsSpan(1 + BodyTarget.Bytes), _cluster.Table);
+            var report = new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0);
+            var body = Targeted(kind, report.BytesWithIds);
+            report.WriteWithIds(body.AsSpan(1 + BodyTarget.Bytes), _cluster.Table);
             yield return new Seed(kind.ToString().ToLowerInvariant(), body);
         }
 
@@ -56,9 +56,9 @@ internal sealed class LinkBodyTarget : Target, IDisposable
         new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300)).Write(suspicion.AsSpan(1));
         yield return new Seed("suspicion", suspicion);
         var named = new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300));
-        var names = new byte[1 + named.NamedBytes];
-        names[0] = (byte)BodyKind.NamedSuspicion;
-        named.WriteNamed(names.AsSpan(1), _cluster.Table);
+        var names = new byte[1 + named.BytesWithIds];
+        names[0] = (byte)BodyKind.SuspicionWithIds;
+        named.WriteWithIds(names.AsSpan(1), _cluster.Table);
         yield return new Seed("namedsuspicion", names);
         yield return new Seed("leaving", [(byte)BodyKind.Leaving]);
         yield return new Seed("frame", [(byte)BodyKind.Frame, .. new byte[40]]);
@@ -140,15 +140,15 @@ internal sealed class NoLinks : ILinkEffects
     {
     }
 
-    public void Receive(NodeId from, BootId boot, ReadOnlySpan<byte> frame)
+    public void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
     {
     }
 
-    public void PeerChanged(NodeId peer, BootId boot, PeerState state, PeerReason reason)
+    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason)
     {
     }
 
-    public void PeerRow(NodeId peer, BootId boot, NodeSet hears)
+    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears)
     {
     }
 
@@ -160,7 +160,7 @@ internal sealed class NoLinks : ILinkEffects
     {
     }
 
-    public void Incompatible(NodeId peer, string mine, string theirs)
+    public void Incompatible(NodeId peer, string local, string remote)
     {
     }
 }

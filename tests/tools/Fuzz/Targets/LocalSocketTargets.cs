@@ -60,8 +60,8 @@ internal abstract class LocalFrameTarget : Target
 /// <summary>The daemon's side, with lock requests. The bytes arrive in small parts.</summary>
 internal sealed class LocalRequestTarget : LocalFrameTarget
 {
-    private static readonly LaneRequests<byte[]> Requests = new(
-        (in ReadOnlySequence<byte> bytes) => StreamedProgram.Requests.Read(bytes) is null ? [] : bytes.ToArray(), _ => true);
+    private static readonly FastPathRequestFormat<byte[]> Requests = new(
+        (in ReadOnlySequence<byte> bytes) => StreamingLockClient.Requests.Read(bytes) is null ? [] : bytes.ToArray(), _ => true);
 
     public override string Name => "local/requests";
 
@@ -69,7 +69,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
     {
         List<byte[]> frames = [];
         using var client = new ScriptedClient(sent);
-        using var lane = new SessionLane<byte[]>(client, LengthMax, Requests);
+        using var lane = new FastPathConnection<byte[]>(client, LengthMax, Requests);
         try
         {
             while (Next()) frames.Add(lane.Current);
@@ -93,7 +93,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
     {
         try
         {
-            return StreamedProgram.Requests.Read(new ReadOnlySequence<byte>(frame.ToArray())) is not null;
+            return StreamingLockClient.Requests.Read(new ReadOnlySequence<byte>(frame.ToArray())) is not null;
         }
         catch (Exception refused) when (refused is InvalidDataException or InvalidProtocolBufferException)
         {
@@ -110,11 +110,11 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
 
         public void Wake() => Interlocked.Exchange(ref _waiting, null)?.OnReadable();
 
-        public int? Receive(Span<byte> into)
+        public int? Receive(Span<byte> buffer)
         {
             if (++_calls % 3 == 0) return null;
-            var count = Math.Min(Math.Min(_partBytes, into.Length), sent.Length - _at);
-            sent.AsSpan(_at, count).CopyTo(into);
+            var count = Math.Min(Math.Min(_partBytes, buffer.Length), sent.Length - _at);
+            sent.AsSpan(_at, count).CopyTo(buffer);
             _at += count;
             return count;
         }
@@ -123,7 +123,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
 
         public Task SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public void Await(IRingClient client) => Volatile.Write(ref _waiting, client);
+        public void NotifyWhenReadable(IRingClient client) => Volatile.Write(ref _waiting, client);
 
         public void Dispose() => _waiting = null;
     }
@@ -161,5 +161,5 @@ internal sealed class LocalResponseTarget : LocalFrameTarget
 
     // The greeting has no parser and would cost a thread switch in each run.
     [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
-    private static extern Lane NewLane(Socket socket);
+    private static extern FastPathSocket NewLane(Socket socket);
 }

@@ -14,26 +14,26 @@ internal sealed class LockBench
 
     private readonly uint _rules;
     private readonly LockNode _node = new(Self, 3, new FailoverNode(Self, []));
-    private Place _place = new(1, 0);
+    private LogPosition _place = new(1, 0);
 
     public LockBench(uint rules)
     {
         _rules = rules;
-        Table.GoBy(rules);
+        Table.SetProtocolVersion(rules);
     }
 
     /// <summary>One operation of each kind, in an order in which most of them change the table.</summary>
     public static IReadOnlyList<LockOperation> Operations { get; } =
     [
         new LockOperation.Acquire(1, 1, "a", LockMode.Exclusive, true),
-        new LockOperation.Acquire(2, 1, "b", default, true, Keeps: true),
+        new LockOperation.Acquire(2, 1, "b", default, true, IsCached: true),
         new LockOperation.Write(1, 1, [1, 2, 3]),
-        new LockOperation.Together(2, [new(2, 2, "a", LockMode.Exclusive, true, FirstOfWork: 2),
+        new LockOperation.AcquireBatch(2, [new(2, 2, "a", LockMode.Exclusive, true, FirstRequestOfWorkUnit: 2),
             new(2, 3, "c", LockMode.Exclusive, true, Slots: 2)]),
         new LockOperation.Use(2, 1),
         new LockOperation.Acquire(1, 2, "b", LockMode.Exclusive, true),
         new LockOperation.Convert(2, 1, LockMode.Exclusive, true),
-        new LockOperation.LookForCircle(2, 2),
+        new LockOperation.CheckDeadlock(2, 2),
         new LockOperation.Release(1, 1),
         new LockOperation.Resume(3, new SessionId(new NodeId(2), 2, 1)),
         new LockOperation.Revoke(2, new NodeId(2), 2),
@@ -46,9 +46,9 @@ internal sealed class LockBench
 
     public void BeginView()
     {
-        var local = new StateWriter { Rules = _rules };
+        var local = new StateWriter { ProtocolVersion = _rules };
         Table.WriteLocal(local);
-        _place = new Place(_place.Era + 1, 0);
+        _place = new LogPosition(_place.Era + 1, 0);
         Table.BeginView(_place,
             [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray(), _rules))], true);
     }
@@ -62,15 +62,15 @@ internal sealed class LockBench
     /// <summary>The whole table as one piece of a state transfer.</summary>
     public byte[] Copy()
     {
-        var writer = new StateWriter { Rules = _rules };
-        Table.BeginCopy();
-        return Table.WritePiece(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the copy is incomplete");
+        var writer = new StateWriter { ProtocolVersion = _rules };
+        Table.BeginSnapshot();
+        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the copy is incomplete");
     }
 
     public bool TryRead(ReadOnlySpan<byte> copy)
     {
-        var reader = new StateReader(copy) { Rules = _rules };
-        Table.ReadPiece(ref reader, isFirst: true, isLast: true);
+        var reader = new StateReader(copy) { ProtocolVersion = _rules };
+        Table.ReadChunk(ref reader, isFirst: true, isLast: true);
         return reader.IsComplete;
     }
 }

@@ -64,7 +64,7 @@ internal abstract class PacemakerTarget : DiskTarget
             return 1;
         }
 
-        var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Mistakes;
+        var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Errors;
         return errors.Count == 0
             ? 0
             : throw new BrokenPromiseException($"the daemon refuses the import: {errors[0].Path} {errors[0].Text}");

@@ -51,7 +51,7 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
 
         yield return Of("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.UInt64(1));
         yield return Of("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.UInt64(1));
-        yield return Of("elsewhere", 2, QuorumMessageKind.Elsewhere, Ring, writer => writer.UInt32(5));
+        yield return Of("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.UInt32(5));
         yield return Of("witness", 2, QuorumMessageKind.Witness, Ring, writer =>
         {
             writer.Byte(1);
@@ -65,10 +65,10 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
     {
         if (input.IsEmpty) return 2;
         var node = input[0] >= 128 ? _waiting : _node;
-        var before = node.Malformed;
+        var before = node.MalformedCount;
         var sender = Members[input[0] % 3];
-        node.OnMessage(default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Boot, 1, DeliveryLevel.Agreed, 1), input[1..], this);
-        if (node.Malformed != before) return 2;
+        node.OnMessage(default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 1), input[1..], this);
+        if (node.MalformedCount != before) return 2;
         var reader = new StateReader(input[1..]);
         reader.Byte();
         return reader.Ring() == Ring ? 0 : 1;
@@ -98,7 +98,7 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         writer.Byte((byte)QuorumMessageKind.Report);
         writer.Ring(Ring);
         new QuorumReport(false, false, true, QuorumRecord.Empty).Write(writer);
-        foreach (var member in Members) _node.OnMessage(default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Boot, 1, DeliveryLevel.Agreed, 1), writer.ToArray(), this);
+        foreach (var member in Members) _node.OnMessage(default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(), this);
     }
 
     private QuorumNode Make()

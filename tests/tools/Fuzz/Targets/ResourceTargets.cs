@@ -20,13 +20,13 @@ internal sealed class ResourceBench : IFailoverEffects
 
     private readonly FailoverNode _node = new(One, Resources);
     private readonly uint _rules;
-    private Place _place = new(1, 0);
+    private LogPosition _place = new(1, 0);
 
     public ResourceBench(uint rules)
     {
         (_rules, Table) = (rules, new RecordedTable(_node, Log));
         Log.Read(Resources);
-        Table.GoBy(rules);
+        Table.SetProtocolVersion(rules);
     }
 
     /// <summary>One operation of each kind, in an order in which most of them change the table.</summary>
@@ -37,12 +37,12 @@ internal sealed class ResourceBench : IFailoverEffects
         new Operation.Troubled("ip", 1, default, "slow"), new Operation.Ended("ip", 1, true, false, "exit 1"),
         new Operation.Forgive("ip", 2),
         new Operation.Act("db", ResourceAction.Move, One), new Operation.Standby(Two, true), new Operation.ConfirmDown(Three),
-        new Operation.ConfirmAbsence(Three, 1, true), new Operation.SectionRead(7), new Operation.Stored(new Place(1, 2)),
+        new Operation.ConfirmAbsence(Three, 1, true), new Operation.SectionRead(7), new Operation.Stored(new LogPosition(1, 2)),
         new Operation.StartNumberUsed("db", 1, 9), new Operation.Means([new PowerMeans(Three, true, true, "")]),
         new Operation.Guarded(5000),
         new Operation.SwitchPower(Three, false), new Operation.Shoot(Three, 1, 10_000, false) { HasBegun = true },
-        new Operation.ShotDone(new Place(1, 21), true, PowerAnswer.Off, true, ""), new Operation.ShotOver(new Place(1, 21)),
-        new Operation.ShotForgotten(Three, new Place(1, 21)), new Operation.CertainlyOff(Three, 1, Enum.GetValues<PowerProof>()[0], true),
+        new Operation.ShotDone(new LogPosition(1, 21), true, PowerAnswer.Off, true, ""), new Operation.ShotOver(new LogPosition(1, 21)),
+        new Operation.ShotForgotten(Three, new LogPosition(1, 21)), new Operation.CertainlyOff(Three, 1, Enum.GetValues<PowerProof>()[0], true),
         new Operation.SwitchedOn(Three), new Operation.CannotEnd("db", 1), new Operation.LocksWait(true), new Operation.Away(1000),
         new Operation.AwayOver(Two, 2), new Operation.KeeperLeaves(), new Operation.Leaving(),
     ];
@@ -62,12 +62,12 @@ internal sealed class ResourceBench : IFailoverEffects
 
     public void BeginView()
     {
-        var report = new StateWriter { Rules = _rules };
+        var report = new StateWriter { ProtocolVersion = _rules };
         Table.WriteLocal(report);
         var local = report.ToArray();
         local[0] = (byte)KeeperState.There;
-        Table.Judge(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
-        Table.BeginView(_place, [new ReplicaMember(One, 1, local, _rules), new ReplicaMember(Two, 2, local, _rules)], isClear: true);
+        Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
+        Table.BeginView(_place, [new ReplicaMember(One, 1, local, _rules), new ReplicaMember(Two, 2, local, _rules)], earlierLeasesExpired: true);
         Settle();
     }
 
@@ -106,7 +106,7 @@ internal sealed class ResourceBench : IFailoverEffects
 
     private byte[] Write(Action<StateWriter> write)
     {
-        var writer = new StateWriter { Rules = _rules };
+        var writer = new StateWriter { ProtocolVersion = _rules };
         write(writer);
         return writer.ToArray();
     }
@@ -133,7 +133,7 @@ internal sealed class ResourceOperationTarget : OperationTarget
         }
 
         var copy = new ResourceBench(rules);
-        var reader = new StateReader(bench.State()) { Rules = rules };
+        var reader = new StateReader(bench.State()) { ProtocolVersion = rules };
         copy.Table.Read(ref reader);
         if (!reader.IsComplete || !copy.State().SequenceEqual(bench.State()))
             throw new BrokenPromiseException("the copy of the table differs");
@@ -161,7 +161,7 @@ internal sealed class ResourceStateTarget : TableTarget
     {
         var bench = new ResourceBench(VersionOf(selector));
         var before = bench.State();
-        var reader = new StateReader(bytes) { Rules = VersionOf(selector) };
+        var reader = new StateReader(bytes) { ProtocolVersion = VersionOf(selector) };
         if (selector >= Durable) bench.Table.ReadDurable(ref reader);
         else bench.Table.Read(ref reader);
 

@@ -199,7 +199,7 @@ internal sealed class JoinTarget : Target
     private static byte[] Write(int rows, ulong proposal)
     {
         var join = new JoinMessage(RingExamples.Table) { Epoch = 3, Ring = RingExamples.Ring, RingSequenceMax = 8, Proposal = new NodeSet(proposal) };
-        for (var i = 0; i < rows; i++) join.SetRow(i, new HearingRow(1000 + (ulong)i, 2, new NodeSet(7)));
+        for (var i = 0; i < rows; i++) join.SetRow(i, new ConnectivityRow(1000 + (ulong)i, 2, new NodeSet(7)));
         var buffer = new byte[JoinMessage.BytesMax];
         return RingExamples.Cut(buffer, join.Write(buffer));
     }

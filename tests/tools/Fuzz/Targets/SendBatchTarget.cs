@@ -45,7 +45,7 @@ internal sealed class SendBatchTarget : Target
         SessionRequest session;
         try
         {
-            session = SessionRequest.Read(request);
+            session = SessionRequest.Parse(request);
         }
         catch (Exception refused) when (refused is InvalidDataException or InvalidProtocolBufferException)
         {
@@ -59,10 +59,10 @@ internal sealed class SendBatchTarget : Target
             if (send.Handle != batch.Handle || send.WithoutReceipts != batch.WithoutReceipts || (send.Level == DeliveryLevel.Safe) != (batch.Level == Level.Safe)) throw new BrokenPromiseException("read otherwise than written");
             foreach (var payload in send.Payloads)
             {
-                if (!batch.TryNext(out var taken) || !taken.Span.SequenceEqual(payload.Span)) throw new BrokenPromiseException("another payload");
+                if (!batch.TryReadNextPayload(out var taken) || !taken.Span.SequenceEqual(payload.Span)) throw new BrokenPromiseException("another payload");
             }
 
-            return batch.TryNext(out _) ? throw new BrokenPromiseException("a payload too many") : 0;
+            return batch.TryReadNextPayload(out _) ? throw new BrokenPromiseException("a payload too many") : 0;
         }
     }
 

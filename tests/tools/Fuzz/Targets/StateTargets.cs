@@ -13,15 +13,15 @@ internal static class Records
     /// <summary>Terms of 10 bytes on the disk become entries of 24 and lists that double; the files are this node's own, under a checksum.</summary>
     public static long AllocationMax(int length) => (40L * length) + 4096;
 
-    public static QuorumRecord Small { get; } = new(7, [new NodeId(1), new NodeId(2)], QuorumTerms.Configured, [], 3);
+    public static QuorumRecord Small { get; } = new(7, [new NodeId(1), new NodeId(2)], VotingConfiguration.Initial, [], 3);
 
     public static QuorumRecord Wide { get; } = new(
         99, [new NodeId(1), new NodeId(2), new NodeId(3)],
-        new QuorumTerms(5, [new Voter(new NodeId(1), 2), new Voter(new NodeId(3), 7)], [new NodeId(2)], 11, [new NodeId(1), new NodeId(3)])
+        new VotingConfiguration(5, [new Voter(new NodeId(1), 2), new Voter(new NodeId(3), 7)], [new NodeId(2)], 11, [new NodeId(1), new NodeId(3)])
         {
-            Electorate = new Electorate(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(3), 1)], WitnessName = "w:1" }, "text"),
+            VoterSet = new VoterSet(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(3), 1)], WitnessName = "w:1" }, "text"),
         },
-        [new QuorumTerms(6, [], [], 5, []), new QuorumTerms(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
+        [new VotingConfiguration(6, [], [], 5, []), new VotingConfiguration(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
 
     /// <summary>One of an older version is written with more than it had, so the bytes need not be the same.</summary>
     public static bool ReadsAsWritten(QuorumRecord record)
@@ -132,7 +132,7 @@ internal sealed class KeyFileTarget : Target
 
     public override bool IsText => true;
 
-    // Each mistake is a sentence for the operator; at most 100 are kept (MistakeList.Max).
+    // Each mistake is a sentence for the operator; at most 100 are kept (ConfigurationErrorList.Max).
     public override long AllocationMax(int length) => (4L * length) + (100 * 1024);
 
     public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
@@ -159,11 +159,11 @@ internal sealed class KeyFileTarget : Target
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        var mistakes = new MistakeList("cluster.key");
+        var mistakes = new ConfigurationErrorList("cluster.key");
         var keys = KeyFile.Parse("cluster.key", input, mistakes);
         if (mistakes.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new BrokenPromiseException("keys without exactly one active");
         if (keys.Count != 0) throw new BrokenPromiseException("keys and mistakes");
-        var text = mistakes.Mistakes[0].Text;
+        var text = mistakes.Errors[0].Text;
         if (text.Contains("is not random", StringComparison.Ordinal)) return 8;
         return 1 + Array.FindIndex(Beginnings, beginning => text.StartsWith(beginning, StringComparison.Ordinal));
     }

@@ -65,7 +65,7 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
             var wait = _waits[host.Position];
             if (wait.StartNumber == 0 || wait.Generation != host.Generation || host.Node is not { Resources.IsPrimary: true } node)
                 continue;
-            if (node.Replication.HoldsUntil > host.Local) wait.InPrimary += interval;
+            if (node.Replication.LeaseExpiresAt > host.Local) wait.InPrimary += interval;
 
             // A node that joins as the first member may begin a pause of its own just before the others would have ended theirs.
             var limit = ((wait.HasViewChanged ? 2 : 1) * PauseMax * (1 + ClockError)) + (2 * interval) + settings.ViewChange;

@@ -40,16 +40,16 @@ internal sealed record Circle(LockEntry Last, string Words)
     {
         if (wait is { Slots: > 1, Held: null }) yield break;
         var queue = wait.Queue;
-        var modes = LockModes.Set(wait.Wanted!.Value);   // of all who have to be served first, and of this one: it waits
+        var modes = LockModes.ToMask(wait.Wanted!.Value);   // of all who have to be served first, and of this one: it waits
         foreach (var other in Before(wait))
         {
-            if (!LockModes.GoesWithAll(other.Wanted!.Value, modes)) yield return other;   // it waits too
-            modes |= LockModes.Set(other.Wanted.Value);
+            if (!LockModes.IsCompatibleWithAll(other.Wanted!.Value, modes)) yield return other;   // it waits too
+            modes |= LockModes.ToMask(other.Wanted.Value);
         }
 
         foreach (var holder in queue.Holders.All)
         {
-            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.GoesWithAll(holder.Held!.Value, modes)) yield return holder;   // holders hold
+            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes)) yield return holder;   // holders hold
         }
     }
 

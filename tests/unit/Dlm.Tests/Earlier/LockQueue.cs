@@ -53,7 +53,7 @@ internal sealed class LockQueue(string name)
         var beside = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
-            if (holder == entry || LockModes.GoTogether(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders hold
+            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders hold
             if (holder.Slots == 1 || ++beside >= slots) return false;
         }
 
@@ -66,7 +66,7 @@ internal sealed class LockQueue(string name)
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             // Of himself he knows only that he gets no more than he has.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.KeepsOut(holder.Held!.Value) && (holder != entry || LockModes.IsWithin(mode, holder.Held.Value))) return true;   // holders hold
+            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // holders hold
         }
 
         return false;

@@ -137,7 +137,7 @@ internal sealed partial class LockTable
     {
         var (held, wanted) = (entry.Held is { } has ? (ulong)has + 1 : 0, entry.Wanted is { } wants ? (ulong)wants + 1 : 0);
         var sum = entry.Request;
-        foreach (var part in (ReadOnlySpan<ulong>)[entry.Owner.Id.Boot, entry.Owner.Id.Number, entry.Token, held, wanted, entry.Slots, entry.Keeps ? 1UL : 0, entry.Queue.IsInDoubt ? 1UL : 0]) sum = Mix(sum, part);
+        foreach (var part in (ReadOnlySpan<ulong>)[entry.Owner.Id.Incarnation, entry.Owner.Id.Number, entry.Token, held, wanted, entry.Slots, entry.Keeps ? 1UL : 0, entry.Queue.IsInDoubt ? 1UL : 0]) sum = Mix(sum, part);
         foreach (var part in entry.Queue.Value) sum = Mix(sum, part);
         return sum;
     }

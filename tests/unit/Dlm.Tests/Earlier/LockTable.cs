@@ -14,11 +14,11 @@ internal sealed partial class LockTable
     private readonly SortedSet<LockQueue> _unsettled = new(new LockQueue.ByName());
     private readonly Dictionary<SessionId, LockOwner> _owners = [];
     private readonly SortedDictionary<NodeId, ulong> _boots = [];
-    private Place _place;
+    private LogPosition _place;
     private bool _isParted;
 
     /// <summary>What sessions have to hear; whoever reads it empties it.</summary>
-    public List<LockNews> News { get; } = [];
+    public List<LockEvent> News { get; } = [];
 
     /// <summary>Nobody outside the view holds anything.</summary>
     public bool IsClear { get; private set; }
@@ -48,7 +48,7 @@ internal sealed partial class LockTable
     /// <param name="sessions">Those that their nodes speak for: what they have was theirs without a break.</param>
     /// <param name="interrupted">As these, but the lease of their node was over meanwhile: they wait still, and have nothing.</param>
     /// <param name="isClear">Nobody outside the view holds anything.</param>
-    public void BeginView(Place place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear)
+    public void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear)
     {
         (_place, IsClear, _isParted) = (place, isClear, false);
         _boots.Clear();
@@ -58,7 +58,7 @@ internal sealed partial class LockTable
         foreach (var owner in _owners.Values.Where(static owner => owner.IsLost).ToList())
         {
             // Who is here and does not speak for it knows that its time has ended. Of all others nobody knows: what they have stays with them until the view is clear.
-            if (isClear || (_boots.TryGetValue(owner.Id.Node, out var boot) && boot == owner.Id.Boot)) End(owner);
+            if (isClear || (_boots.TryGetValue(owner.Id.Node, out var boot) && boot == owner.Id.Incarnation)) End(owner);
             else EndWaiting(owner);
         }
 
@@ -66,7 +66,7 @@ internal sealed partial class LockTable
     }
 
     /// <summary>From here on nobody outside the view holds anything.</summary>
-    public void Cleared(Place place)
+    public void Cleared(LogPosition place)
     {
         (_place, IsClear) = (place, true);
         foreach (var owner in _owners.Values.Where(static owner => owner.IsLost).ToList()) End(owner);
@@ -74,13 +74,13 @@ internal sealed partial class LockTable
     }
 
     /// <summary>A node outside may hold something for as long as it is away.</summary>
-    public void Parted(Place place)
+    public void Parted(LogPosition place)
     {
         (_place, _isParted) = (place, true);
         SettleAll();
     }
 
-    public void Apply(Place place, NodeId sender, LockOperation operation)
+    public void Apply(LogPosition place, NodeId sender, LockOperation operation)
     {
         _place = place;
         if (!_boots.TryGetValue(sender, out var boot)) return;   // it has gone meanwhile, and all that it had with it
@@ -88,12 +88,12 @@ internal sealed partial class LockTable
         switch (operation)
         {
             case LockOperation.Acquire acquire: Acquire(session, acquire); break;
-            case LockOperation.Together together:
+            case LockOperation.AcquireBatch together:
                 foreach (var acquire in together.Locks) Acquire(session, acquire);
                 break;
             case LockOperation.Convert convert when Find(session, convert.Request) is { Held: not null, Wanted: null } entry: Convert(entry, convert); break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry:
-                if (!release.Again && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.GivenBackIn = _place.Era;
+                if (!release.IsReplay && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.GivenBackIn = _place.Era;
                 Remove(entry);
                 Settle(entry.Queue);
                 break;
@@ -115,7 +115,7 @@ internal sealed partial class LockTable
     private void Revoke(SessionId session)
     {
         if (_owners.TryGetValue(session, out var owner)) owner.IsRevoked = true;
-        News.Add(new LockNews(session, 0, LockNewsKind.Revoked));
+        News.Add(new LockEvent(session, 0, LockEventKind.Revoked));
     }
 
     /// <summary>
@@ -124,14 +124,14 @@ internal sealed partial class LockTable
     /// </summary>
     private void Resume(SessionId session, SessionId former)
     {
-        if (!_owners.ContainsKey(session) && _boots.TryGetValue(former.Node, out var boot) && boot == former.Boot && _owners.TryGetValue(former, out var owner) && !owner.IsRevoked)
+        if (!_owners.ContainsKey(session) && _boots.TryGetValue(former.Node, out var boot) && boot == former.Incarnation && _owners.TryGetValue(former, out var owner) && !owner.IsRevoked)
         {
             _owners.Remove(former);
             (_owners[session], owner.Id) = (owner, session);
-            News.Add(new LockNews(former, 0, LockNewsKind.Lost));
+            News.Add(new LockEvent(former, 0, LockEventKind.Lost));
         }
 
-        News.Add(new LockNews(session, 0, LockNewsKind.Resumed));
+        News.Add(new LockEvent(session, 0, LockEventKind.Resumed));
     }
 
     private void Acquire(SessionId session, LockOperation.Acquire asked)
@@ -143,10 +143,10 @@ internal sealed partial class LockTable
         else _queues.Add(queue);
         Remember(queue);
         var isFirst = queue.Next is null;
-        var entry = new LockEntry(queue, owner, asked.Request) { Wanted = asked.Mode, Keeps = asked.Keeps, IsTrying = !asked.Waits, Slots = asked.Slots, FirstOfWork = asked.FirstOfWork };
+        var entry = new LockEntry(queue, owner, asked.Request) { Wanted = asked.Mode, Keeps = asked.IsCached, IsTrying = !asked.Waits, Slots = asked.Slots, FirstOfWork = asked.FirstRequestOfWorkUnit };
         Add(entry);
-        if (!asked.Waits && !isFirst) Refuse(entry, LockNewsKind.Busy);
-        else if (asked.Waits && Circle.Of(entry) is { } circle) Refuse(entry, LockNewsKind.Deadlock, circle.Words);
+        if (!asked.Waits && !isFirst) Refuse(entry, LockEventKind.Busy);
+        else if (asked.Waits && Circle.Of(entry) is { } circle) Refuse(entry, LockEventKind.Deadlock, circle.Words);
         Settle(queue);
     }
 
@@ -156,18 +156,18 @@ internal sealed partial class LockTable
         Remember(queue);
 
         // Whoever holds what another one in the queue waits for would wait for him, and he for it.
-        var isDeadlock = queue.Converting.Any(other => !LockModes.GoTogether(other.Wanted!.Value, entry.Held!.Value));   // who converts holds and wants
+        var isDeadlock = queue.Converting.Any(other => !LockModes.AreCompatible(other.Wanted!.Value, entry.Held!.Value));   // who converts holds and wants
         entry.Wanted = asked.Mode;
         if (queue.Converting.Count == 0 && MayHave(entry, asked.Mode))
         {
             Grant(entry, asked.Mode);
             BreakCircles(entry);
         }
-        else if (!asked.Waits || isDeadlock) Refuse(entry, asked.Waits ? LockNewsKind.Deadlock : LockNewsKind.Busy);
+        else if (!asked.Waits || isDeadlock) Refuse(entry, asked.Waits ? LockEventKind.Deadlock : LockEventKind.Busy);
         else
         {
             queue.Convert(entry);
-            if (Circle.Of(entry) is { } circle) Refuse(entry, LockNewsKind.Deadlock, circle.Words);
+            if (Circle.Of(entry) is { } circle) Refuse(entry, LockEventKind.Deadlock, circle.Words);
         }
 
         Settle(queue);
@@ -187,7 +187,7 @@ internal sealed partial class LockTable
     {
         while (Circle.Of(entry) is { } circle)
         {
-            Refuse(circle.Last, LockNewsKind.Deadlock, circle.Words);
+            Refuse(circle.Last, LockEventKind.Deadlock, circle.Words);
             Settle(circle.Last.Queue);
         }
     }
@@ -200,8 +200,8 @@ internal sealed partial class LockTable
     {
         var queue = entry.Queue;
         Remember(queue);
-        var keepsOut = LockModes.KeepsOut(mode);
-        if (keepsOut && (entry.Held is not { } held || !LockModes.KeepsOut(held) || !LockModes.IsWithin(mode, held))) entry.Token = (_place.Era << 32) | _place.Step;   // an era ends before its steps need more
+        var keepsOut = LockModes.HasFencingToken(mode);
+        if (keepsOut && (entry.Held is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.Token = (_place.Era << 32) | _place.Step;   // an era ends before its steps need more
         if (entry.Held is null)
         {
             queue.Waiting.Remove(entry);
@@ -214,13 +214,13 @@ internal sealed partial class LockTable
         }
 
         (entry.Held, entry.Wanted, entry.IsAsked) = (mode, null, false);
-        News.Add(new LockNews(entry.Owner.Id, entry.Request, LockNewsKind.Granted, mode, keepsOut ? entry.Token : 0, queue.Value, queue.IsInDoubt));
+        News.Add(new LockEvent(entry.Owner.Id, entry.Request, LockEventKind.Granted, mode, keepsOut ? entry.Token : 0, queue.Value, queue.IsInDoubt));
     }
 
     /// <summary>It gets nothing new. What it holds it has still.</summary>
-    private void Refuse(LockEntry entry, LockNewsKind why, string? circle = null)
+    private void Refuse(LockEntry entry, LockEventKind why, string? circle = null)
     {
-        News.Add(new LockNews(entry.Owner.Id, entry.Request, why, Circle: circle));
+        News.Add(new LockEvent(entry.Owner.Id, entry.Request, why, DeadlockDescription: circle));
         if (entry.Held is null) Remove(entry);
         else StopWaiting(entry);
     }
@@ -232,7 +232,7 @@ internal sealed partial class LockTable
         {
             // Who only tries waits behind nobody.
             if (MayHave(next, next.Wanted!.Value)) Grant(next, next.Wanted.Value);   // who is next wants something
-            else if (queue.Waiting.First is { IsTrying: true } trying && (trying != next || !IsUndecided(trying))) Refuse(trying, LockNewsKind.Busy);
+            else if (queue.Waiting.First is { IsTrying: true } trying && (trying != next || !IsUndecided(trying))) Refuse(trying, LockEventKind.Busy);
             else
             {
                 AskHolders(queue, next);
@@ -266,9 +266,9 @@ internal sealed partial class LockTable
     {
         for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
         {
-            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.GoTogether(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders hold, and who is next wants
+            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.AreCompatible(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders hold, and who is next wants
             holder.IsAsked = true;
-            News.Add(new LockNews(holder.Owner.Id, holder.Request, LockNewsKind.Wanted, entry.Wanted.Value));
+            News.Add(new LockEvent(holder.Owner.Id, holder.Request, LockEventKind.Wanted, entry.Wanted.Value));
         }
     }
 

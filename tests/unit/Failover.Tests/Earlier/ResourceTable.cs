@@ -15,7 +15,7 @@ internal sealed class ResourceTable
     private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections = [];   // of this node's file, by digest
     private Dictionary<NodeId, IReadOnlyList<string>> _failedProbes = [];   // as they count
     private ulong _starts;
-    private Place _place;
+    private LogPosition _place;
 
     public IReadOnlyList<ResourceEntry> Entries => _entries;
 
@@ -66,7 +66,7 @@ internal sealed class ResourceTable
     /// <param name="members">What is known of each.</param>
     /// <param name="held">What the members' keepers have.</param>
     /// <param name="isClear">Nobody outside the view holds anything.</param>
-    public void BeginView(Place place, SortedDictionary<NodeId, MemberFacts> members, IReadOnlyList<HeldResource> held, bool isClear)
+    public void BeginView(LogPosition place, SortedDictionary<NodeId, MemberFacts> members, IReadOnlyList<HeldResource> held, bool isClear)
     {
         (_place, _starts, IsClear, IsParted) = (place, 0, isClear, false);
         Members.Clear();

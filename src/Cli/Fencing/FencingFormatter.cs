@@ -1,0 +1,90 @@
+using System.Globalization;
+using System.Text.Json;
+using Membership.V1;
+
+namespace Membership.Cli.Fencing;
+
+/// <summary>Formats the nodes' power and fencing state as text or JSON.</summary>
+/// <param name="table">The fencing state of all nodes, also used to look up node names.</param>
+internal sealed class FencingFormatter(MachineTable table)
+{
+    /// <summary>Draws a table of all nodes, followed by notes on their power state, last fencing outcome and unreachable devices.</summary>
+    public Screen Draw(Terminal terminal)
+    {
+        var list = new Table("NODE", "STATE", "ANSWERS", "WATCHDOG", "DEVICE");
+        foreach (var machine in table.Machines)
+            list.AddRow(new Span(machine.Name), new Span(EnumNames.Format(machine.State), GetTone(machine)), FormatReachability(machine), new Span(machine.WatchdogMs > 0 ? Durations.Format(TimeSpan.FromMilliseconds(machine.WatchdogMs)) : "-"), new Span(FormatDevices(machine)));
+        var screen = list.ToScreen(terminal);
+        var bar = Symbols.ForTerminal(terminal).Bar;
+        foreach (var machine in table.Machines)
+        {
+            if (machine.Text.Length > 0) screen.AddLine(new Span($" {bar} {Describe(machine)}."));
+            if (machine.Outcome.Length > 0) screen.AddLine(new Span($" {bar} {machine.Name} was the target of a fencing operation. Outcome: {machine.Outcome.TrimEnd('.')}."));
+            foreach (var reach in machine.Reach.Where(static reach => reach is { Asked: true, Answers: false }))
+                screen.AddLine(new Span($" {bar} {machine.Name}: its fence devices do not respond to {GetNodeName(reach.Node)}: {reach.Reason.TrimEnd('.')}.", TextStyle.Warning));
+        }
+        if (!table.Quorate) screen.AddLine(new Span($" {bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
+        return screen;
+    }
+
+    /// <summary>Describes a node's power state in a sentence without a final period. During a power-off, the daemon's text replaces the state name.</summary>
+    public static string Describe(Machine machine)
+    {
+        var (phrase, text) = ($"{machine.Name} is {EnumNames.Format(machine.State).Replace('-', ' ')}", machine.Text.TrimEnd('.'));
+        return text.Length == 0 ? phrase : machine.State is MachineState.GoingOff or MachineState.SwitchingOff ? $"{machine.Name}: {text}" : $"{phrase}: {text}";
+    }
+
+    /// <summary>Writes all fields of a node's fencing state into the current JSON object.</summary>
+    public void WriteFields(Utf8JsonWriter json, Machine machine)
+    {
+        json.WriteNumber("id", machine.Node);
+        json.WriteString("name", machine.Name);
+        json.WriteString("state", EnumNames.Format(machine.State));
+        json.WriteString("text", machine.Text);
+        json.WriteObjects("devices", machine.Devices, device =>
+        {
+            json.WriteNumber("level", device.Level);
+            json.WriteString("agent", device.Agent);
+            json.WriteString("address", device.Address);
+        });
+        json.WriteObjects("reach", machine.Reach, reach =>
+        {
+            json.WriteString("node", GetNodeName(reach.Node));
+            json.WriteBoolean("may_switch_off", reach.MaySwitchOff);
+            json.WriteBoolean("asked", reach.Asked);
+            json.WriteBoolean("answers", reach.Answers);
+            json.WriteString("reason", reach.Reason);
+        });
+        if (machine.AnsweredMsAgo >= 0) json.WriteNumber("answered_ms_ago", machine.AnsweredMsAgo); else json.WriteNull("answered_ms_ago");
+        json.WriteNumber("watchdog_ms", machine.WatchdogMs);
+        json.WriteString("switched_off_by", machine.SwitchedOffBy == 0 ? null : GetNodeName(machine.SwitchedOffBy));
+        json.WriteNumber("times_off", machine.TimesOff);
+        json.WriteBoolean("wanted_off", machine.WantedOff);
+        json.WriteBoolean("needs_operator", machine.NeedsOperator);
+        json.WriteString("outcome", machine.Outcome);
+    }
+
+    private string GetNodeName(uint node) => table.Machines.FirstOrDefault(machine => machine.Node == node)?.Name ?? string.Create(CultureInfo.InvariantCulture, $"#{node}");
+
+    private static TextStyle GetTone(Machine machine) => machine.State switch
+    {
+        MachineState.On => TextStyle.Good,
+        _ when machine.NeedsOperator => TextStyle.Bad,
+        MachineState.Off => TextStyle.Normal,
+        _ => TextStyle.Warning,
+    };
+
+    // Lists the nodes that can reach the fence devices, and when the devices last responded to this node.
+    private Span FormatReachability(Machine machine)
+    {
+        if (machine.Reach.Count == 0) return new Span("-");
+        var reachingNodes = machine.Reach.Where(static reach => reach is { Asked: true, Answers: true }).Select(reach => GetNodeName(reach.Node)).ToList();
+        if (reachingNodes.Count == 0) return machine.Reach.Any(static reach => reach.Asked) ? new Span("none", TextStyle.Bad) : new Span("not probed yet", TextStyle.Dim);
+        return new Span(NameList.Format(reachingNodes) + (machine.AnsweredMsAgo >= 0 ? $", {Durations.FormatAge(machine.AnsweredMsAgo)} ago" : ""));
+    }
+
+    // All devices of one fencing level must be off together. The next level is a fallback.
+    private static string FormatDevices(Machine machine) => machine.Devices.Count == 0
+        ? "-"
+        : string.Join(", else ", machine.Devices.GroupBy(static device => device.Level).Select(static level => string.Join(" + ", level.Select(static device => $"{device.Agent} {device.Address}".TrimEnd()))));
+}

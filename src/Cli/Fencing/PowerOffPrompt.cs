@@ -1,0 +1,45 @@
+using System.Text;
+using Membership.V1;
+
+namespace Membership.Cli.Fencing;
+
+/// <summary>Asks the operator to confirm a power-off by typing the node name again.</summary>
+/// <param name="host">Provides the streams for the prompt and the reply.</param>
+internal sealed class PowerOffPrompt(CliHost host)
+{
+    private const int LineBytesMax = 256;
+
+    /// <summary>Obtains the operator's confirmation, and throws MB1018 if it is not given.</summary>
+    /// <param name="machine">The node to power off.</param>
+    /// <param name="typedName">The value of <c>--yes</c>, or null to prompt.</param>
+    /// <param name="consequences">Sentences to print before the prompt, without final periods.</param>
+    /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
+    public async Task ConfirmAsync(Machine machine, string? typedName, IEnumerable<string> consequences, CancellationToken cancellationToken)
+    {
+        if (typedName is null && host.InputIsRedirected) throw NotConfirmed(machine, "confirmation is required, but standard input is not a terminal");
+        if (typedName is null)
+        {
+            foreach (var consequence in consequences) await host.Error.WriteLineAsync(Escape.ForTerminal($"{consequence}."));
+            await host.Error.WriteAsync(Escape.ForTerminal($"Type {machine.Name} to power it off: "));
+            typedName = await ReadLineAsync(cancellationToken);
+        }
+
+        if (typedName != machine.Name) throw NotConfirmed(machine, typedName.Length == 0 ? "no name was entered" : $"{typedName} does not match the node name");
+    }
+
+    private static CliException NotConfirmed(Machine machine, string problem) => new(ErrorCatalogue.NotConfirmed, ("node", machine.Name), ("problem", problem));
+
+    private async Task<string> ReadLineAsync(CancellationToken cancellationToken)
+    {
+        var line = new byte[LineBytesMax];
+        var length = 0;
+        while (length < LineBytesMax && !line.AsSpan(0, length).Contains((byte)'\n'))
+        {
+            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);   // A terminal read cannot be cancelled.
+            if (read == 0) break;
+            length += read;
+        }
+
+        return Encoding.UTF8.GetString(line, 0, length).Split('\n')[0].Trim();
+    }
+}

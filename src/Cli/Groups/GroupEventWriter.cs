@@ -1,0 +1,86 @@
+using System.Text.Json;
+using Google.Protobuf.Collections;
+using Membership.Cli.Ring;
+using Membership.V1;
+
+namespace Membership.Cli.Groups;
+
+/// <summary>Formats the events of a process group as output lines.</summary>
+/// <param name="lines">The buffer that receives the lines.</param>
+/// <param name="json">Whether to write JSON instead of text.</param>
+/// <param name="group">The name of the watched group.</param>
+/// <param name="names">Node names by id, used in text output.</param>
+internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names) : EventLineWriter(lines, json)
+{
+    private string _ringId = "";
+
+    /// <summary>Writes the line for a membership change.</summary>
+    public void WriteMembership(GroupMembership membership, long tNs)
+    {
+        if (!IsJson)
+        {
+            var joined = membership.Joined.Count > 0 ? $", joined {FormatMembers(membership.Joined)}" : "";
+            var left = membership.Left.Count > 0 ? $", left {FormatMembers(membership.Left)}" : "";
+            Lines.AddTextLine($"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: members {FormatMembers(membership.Members)}{joined}{left}");
+            return;
+        }
+        var line = Lines.BeginEvent("membership");
+        line.WriteString("group", group);
+        line.WriteNumber("view", membership.View?.Number ?? 0);
+        line.WriteObjects("members", membership.Members, member => WriteMemberProperties(line, member));
+        line.WriteObjects("joined", membership.Joined, member => WriteMemberProperties(line, member));
+        line.WriteObjects("left", membership.Left, member => WriteMemberProperties(line, member));
+        line.WriteString("reason", EnumNames.Format(membership.Reason));
+        line.WriteNumber("t_ns", tNs);
+        Lines.EndEvent();
+    }
+
+    /// <summary>Writes the line for a message. <paramref name="sha256"/> is empty if the message includes its payload.</summary>
+    public void WriteMessage(GroupMessage message, ReadOnlySpan<byte> sha256, long tNs)
+    {
+        if (message.RingId.Length > 0)
+            _ringId = message.RingId;
+        Span<byte> sha = stackalloc byte[ShaBytes];
+        GetDigestPrefix(sha256, message.Payload, sha);
+        var size = sha256.Length >= ShaBytes ? message.Size : (uint)message.Payload.Length;
+        var sender = message.Sender ?? new GroupMember();
+        if (!IsJson)
+        {
+            Lines.AddTextLine($"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
+            return;
+        }
+        var line = Lines.BeginEvent("message");
+        line.WriteString("group", group);
+        line.WriteNumber("view", message.ViewNumber);
+        line.WriteNumber("seq", message.Seq);
+        line.WriteStartObject("sender");
+        WriteMemberProperties(line, sender);
+        line.WriteEndObject();
+        line.WriteNumber("counter", message.Counter);
+        line.WriteString("level", EnumNames.Format(message.Level));
+        line.WriteNumber("size", size);
+        WriteDigest(line, sha);
+        line.WriteNumber("t_ns", tNs);
+        line.WriteString("ring_id", _ringId);
+        line.WriteNumber("index", message.Index);
+        WritePayload(line, message.Payload);
+        Lines.EndEvent();
+    }
+
+    /// <summary>Formats a member as node and process id, or as node and session for a remote client.</summary>
+    public static string FormatMember(GroupMember member, IReadOnlyDictionary<uint, string> names)
+    {
+        var node = NodeName(member.Node, names);
+        return member.Pid > 0 ? $"{node}/{member.Pid}" : $"{node}/session-{member.Session}";
+    }
+
+    /// <summary>Writes a member's properties into an already open JSON object.</summary>
+    public static void WriteMemberProperties(Utf8JsonWriter json, GroupMember member)
+    {
+        json.WriteNumber("node", member.Node);
+        json.WriteNumber("pid", member.Pid);
+        json.WriteNumber("session", member.Session);
+    }
+
+    private string FormatMembers(RepeatedField<GroupMember> members) => members.Count == 0 ? "none" : string.Join(' ', members.Select(member => FormatMember(member, names)));
+}

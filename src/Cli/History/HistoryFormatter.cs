@@ -1,0 +1,46 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace Membership.Cli.History;
+
+/// <summary>Formats history events as text and JSON.</summary>
+/// <param name="host">Provides the user's time zone.</param>
+internal sealed class HistoryFormatter(CliHost host)
+{
+    /// <summary>Adds one line per event to the screen, with a heading for each day.</summary>
+    /// <param name="screen">The screen that receives the lines.</param>
+    /// <param name="history">The events to show.</param>
+    public void AddTo(Screen screen, MergedHistory history)
+    {
+        var day = "";
+        foreach (var entry in history.Events)
+        {
+            var at = ToLocalTime(entry.At);
+            if (at.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) is var date && date != day) screen.AddLine(new Span($" {day = date}, recorded by {string.Join(", ", history.Nodes)}", TextStyle.Dim));
+            screen.AddLine(15, new Span($" {at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  ", TextStyle.Dim), new Span(FormatEvent(entry)), new Span(entry.Event.Reason.Length > 0 ? $": {entry.Event.Reason.TrimEnd('.')}" : "", TextStyle.Dim));
+        }
+    }
+
+    /// <summary>Formats an event's text, followed by the downtime if there was any.</summary>
+    public static string FormatEvent(MergedHistory.MergedEvent entry) => entry.Event.SilentMs > 0 ? $"{entry.Event.Text} (downtime {Durations.Format(TimeSpan.FromMilliseconds(entry.Event.SilentMs))})" : entry.Event.Text;
+
+    /// <summary>Formats a date and time in the user's time zone.</summary>
+    public string FormatTime(DateTimeOffset at) => ToLocalTime(at).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+
+    private DateTimeOffset ToLocalTime(DateTimeOffset at) => TimeZoneInfo.ConvertTime(at, host.Time.LocalTimeZone);
+
+    /// <summary>Writes the JSON property <c>events</c>.</summary>
+    public static void WriteEvents(Utf8JsonWriter json, MergedHistory history) => json.WriteObjects("events", history.Events, entry =>
+    {
+        json.WriteString("at", entry.At.ToString("O", CultureInfo.InvariantCulture));
+        json.WriteString("kind", entry.Event.Kind);
+        json.WriteString("text", entry.Event.Text);
+        json.WriteString("reason", entry.Event.Reason);
+        json.WriteArray("about", entry.Event.About, json.WriteStringValue);
+        json.WriteNumber("silent_ms", entry.Event.SilentMs);
+        json.WriteString("id", entry.Event.Id);
+        json.WriteString("owner", entry.Event.Owner);
+        json.WriteArray("members", entry.Event.Members, json.WriteStringValue);
+        json.WriteArray("seen_by", entry.SeenBy, json.WriteStringValue);
+    });
+}

@@ -1,0 +1,36 @@
+using System.Net;
+using Membership.Cli.Configuration;
+
+namespace Membership.Cli.Import;
+
+/// <summary>The inputs to an import other than the files: command-line options and facts about the local host.</summary>
+/// <param name="Cluster">The cluster name, or null to use the name in the files.</param>
+/// <param name="Nodes">The nodes given with <c>--nodes</c>, for files that lack node addresses. Empty if the option was not given.</param>
+/// <param name="Addresses">All known IP addresses of each host name in the files.</param>
+internal sealed record ImportOptions(string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
+{
+    /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
+    public LocalHost Machine { get; init; } = LocalHost.Unknown;
+
+    /// <summary>The parameter names accepted by each locally installed fence agent, keyed by agent name.</summary>
+    public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
+}
+
+/// <summary>The parsed configuration of another product, ready to be translated.</summary>
+internal interface IForeignConfiguration
+{
+    /// <summary>A display name for the imported files, used in messages that do not refer to a specific file.</summary>
+    string Name { get; }
+
+    /// <summary>The host names that must be resolved before translation.</summary>
+    IReadOnlyList<string> HostNames { get; }
+
+    /// <summary>The fence agents whose parameters are validated during translation.</summary>
+    IEnumerable<string> Agents => [];
+
+    /// <summary>Whether the files specify every node's address on every link. If so, a link that spans two networks already existed and is not an import error.</summary>
+    bool HasExplicitAddresses => false;
+
+    /// <summary>Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.</summary>
+    ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes);
+}

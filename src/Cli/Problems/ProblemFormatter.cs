@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Text.Json;
+using Membership.V1;
+
+namespace Membership.Cli.Problems;
+
+/// <summary>Formats problems as text or JSON.</summary>
+/// <param name="now">The current local time, used to show when a hidden problem reappears.</param>
+internal sealed class ProblemFormatter(DateTimeOffset now)
+{
+    /// <summary>The maximum number of problems on the status screen. The rest are only counted, so that the node table stays visible.</summary>
+    public const int ShownMax = 6;
+
+    /// <summary>Adds each visible problem and its suggested fix to a screen, followed by one dimmed line for all hidden problems.</summary>
+    /// <param name="screen">The screen to append to.</param>
+    /// <param name="problems">The problems to show.</param>
+    /// <param name="max">The maximum number of problems to show. The rest are only counted.</param>
+    /// <param name="showIds">Whether to show each problem's ID, which other commands take as an argument.</param>
+    public void AddTo(Screen screen, ProblemList problems, int max = int.MaxValue, bool showIds = false)
+    {
+        var visible = problems.Visible.ToList();
+        foreach (var problem in visible.Take(max)) AddProblem(screen, problem, showIds);
+        if (visible.Count > max) screen.AddLine(new Span($"   {visible.Count - max} more: mbr problem list"));
+        var hidden = problems.Hidden.Select(problem => $"{problem.Id} until {FormatHiddenUntil(problem)}").ToList();
+        if (hidden.Count > 0) screen.AddLine(new Span($"   hidden: {string.Join(", ", hidden)}", TextStyle.Dim));
+    }
+
+    /// <summary>Formats the time at which a hidden problem reappears, such as <c>14:05</c>. Includes the date unless it is today.</summary>
+    public string FormatHiddenUntil(Problem problem)
+    {
+        var until = now + TimeSpan.FromMilliseconds(problem.HiddenMs);
+        return until.ToString(until.Date == now.Date ? "HH:mm" : "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Formats the suggested command and the node to run it on, such as <c>on n1: systemctl start membershipd</c>. Returns an empty string if there is none.</summary>
+    public static string FormatCommand(Problem problem) => problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
+
+    /// <summary>Writes the fields of a problem into the current JSON object.</summary>
+    public static void WriteFields(Utf8JsonWriter json, Problem problem)
+    {
+        json.WriteString("id", problem.Id);
+        json.WriteNumber("since_ms", problem.SinceMs);
+        json.WriteString("level", EnumNames.Format(problem.Level));
+        json.WriteString("about", problem.About);
+        json.WriteString("text", problem.Text);
+        json.WriteString("next", problem.Next);
+        json.WriteString("command", problem.Command);
+        json.WriteString("on", problem.On);
+        json.WriteNumber("hidden_ms", problem.HiddenMs);
+        json.WriteArray("told_by", problem.ToldBy, json.WriteNumberValue);
+    }
+
+    private static void AddProblem(Screen screen, Problem problem, bool showIds)
+    {
+        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var (symbol, tone) = problem.Level switch
+        {
+            ProblemLevel.Note => (symbols.Dot, TextStyle.Normal),
+            ProblemLevel.Warning => (symbols.Triangle, TextStyle.Warning),
+            _ => (symbols.Cross, TextStyle.Bad),
+        };
+        List<Span> line = [new($" {symbol} ", tone), new(problem.Text)];
+        if (problem.SinceMs > 0) line.AddRange([new(" "), new($"(for {Durations.FormatAge(problem.SinceMs)})", TextStyle.Dim, noWrap: true)]);
+        if (showIds) line.AddRange([new("  "), new(problem.Id, TextStyle.Dim, noWrap: true)]);
+        screen.AddLine(line);
+
+        var (advice, command) = (problem.Next.TrimEnd('.'), FormatCommand(problem));
+        if (problem.Level == ProblemLevel.Note && command.Length == 0 && !showIds) return;   // Keep the status short; mbr problem list shows the advice.
+        if (advice.Length + command.Length > 0)
+            screen.AddLine(new Span($"   {symbols.Corner} next: {advice}"), new Span(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""), new Span(command, noWrap: true));
+    }
+}

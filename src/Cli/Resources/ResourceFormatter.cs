@@ -1,0 +1,217 @@
+using System.Globalization;
+using System.Text.Json;
+using Membership.V1;
+
+namespace Membership.Cli.Resources;
+
+/// <summary>Formats resources as sentences, tables or JSON, showing nodes by name.</summary>
+internal sealed class ResourceFormatter(ResourceTable table)
+{
+    /// <summary>The maximum number of down resources described individually. The rest are only counted, so that one lost node does not fill the screen.</summary>
+    public const int DescribedResourcesMax = 6;
+
+    /// <summary>Returns the name of a node, or null for ID 0 (no node).</summary>
+    public string? GetNodeName(uint node) => node == 0 ? null : table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"#{node}";
+
+    /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
+    public string FormatState(ResourceStatus resource) => GetNodeName(resource.Owner) is { } owner ? $"{EnumNames.Format(resource.State)} on {owner}" : EnumNames.Format(resource.State);
+
+    /// <summary>Describes a resource's state and its reason, such as <c>web is blocked: n3 is lost and may still run it</c>.</summary>
+    public string Describe(ResourceStatus resource) =>
+        $"{resource.Name} is {FormatState(resource)}{(resource.Reason.Length > 0 ? $": {resource.Reason.TrimEnd('.')}" : "")}";
+
+    /// <summary>Adds the resource table of <c>mbr status</c> to a screen. Adds nothing if no resources are configured or pending.</summary>
+    /// <param name="screen">The screen to append to.</param>
+    /// <param name="showNotes">Whether to describe resource problems below the table, because no problem list shows them.</param>
+    public void AddSummary(Screen screen, bool showNotes)
+    {
+        if (table.Resources.Count == 0 && !(showNotes && table.Nodes.Any(static node => node.SectionDiffers)))
+            return;
+        screen.AddLine();
+        if (table.Resources.Count > 0)
+        {
+            var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER");
+            foreach (var resource in table.Resources)
+                rows.AddRow(CreateSummaryRow(resource));
+            rows.WriteTo(screen);
+        }
+        if (showNotes) AddNotes(screen);
+    }
+
+    /// <summary>Draws the full resource table for <c>mbr resource list</c>.</summary>
+    public Screen Draw(Terminal terminal)
+    {
+        var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER", "OPERATOR", "FAILURES");
+        foreach (var resource in table.Resources)
+            rows.AddRow([.. CreateSummaryRow(resource), new Span(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"), FormatFailures(resource)]);
+        var screen = rows.ToScreen(terminal);
+        if (table.Resources.Count == 0)
+            screen.AddLine(new Span($" {Symbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
+        else if (!table.Quorate)
+            screen.AddLine(new Span($" {Symbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
+        AddNotes(screen);
+        return screen;
+    }
+
+    /// <summary>Draws all details of one resource for <c>mbr resource show</c>.</summary>
+    public Screen Draw(ResourceStatus resource, Terminal terminal)
+    {
+        var bar = Symbols.ForTerminal(terminal).Bar;
+        var screen = new Screen(terminal);
+        AddHeadline(screen, resource);
+        if (resource.Reason.Length > 0)
+            screen.AddLine(new Span($" {bar} {resource.Reason.TrimEnd('.')}."));
+        if (resource.Wanted != resource.Owner)
+            screen.AddLine(new Span($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
+        foreach (var overrides in GetOperatorOverrides(resource))
+            screen.AddLine(new Span($" {bar} {overrides} by an operator."));
+        foreach (var failure in resource.Failures)
+            screen.AddLine(new Span($" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.", TextStyle.Warning));
+        screen.AddLine(new Span($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
+        return screen;
+    }
+
+    /// <summary>Draws the explanation of a resource's placement for <c>mbr why</c>.</summary>
+    public Screen Draw(ExplainResourceResponse explanation, Terminal terminal)
+    {
+        var symbols = Symbols.ForTerminal(terminal);
+        var screen = new Screen(terminal);
+        AddHeadline(screen, explanation.Resource);
+        screen.AddLine(new Span($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
+        screen.AddLine();
+        var nameWidth = explanation.Nodes.Select(static node => new Span(node.Name).Width).DefaultIfEmpty().Max();
+        foreach (var node in explanation.Nodes) // Not a Table: a narrow terminal would drop the last column, which holds the reason.
+        {
+            var (word, tone) = node.Chosen ? ("chosen", TextStyle.Good) : node.Possible ? ("possible", TextStyle.Normal) : ("not possible", TextStyle.Warning);
+            var name = new Span(node.Name);
+            screen.AddLine(new Span(" "), name, new Span(new string(' ', nameWidth - name.Width + 2)), new Span(word.PadRight(14), tone), new Span(node.Reason));
+        }
+        if (explanation.Changes.Count == 0)
+            return screen;
+        screen.AddLine();
+        screen.AddLine(new Span(" what would change this placement:"));
+        foreach (var change in explanation.Changes)
+            screen.AddLine(new Span($" {symbols.Bar} {change}"));
+        return screen;
+    }
+
+    /// <summary>Writes the resource fields used by <c>mbr status --json</c> into the current JSON object.</summary>
+    public void WriteSummaryFields(Utf8JsonWriter json, ResourceStatus resource)
+    {
+        json.WriteString("name", resource.Name);
+        json.WriteString("type", resource.Type);
+        json.WriteString("state", EnumNames.Format(resource.State));
+        json.WriteString("owner", GetNodeName(resource.Owner)); // Null if the resource has no owner.
+        json.WriteString("reason", resource.Reason);
+    }
+
+    /// <summary>Writes all fields of a resource into the current JSON object.</summary>
+    public void WriteFields(Utf8JsonWriter json, ResourceStatus resource)
+    {
+        WriteSummaryFields(json, resource);
+        json.WriteNumber("hold", resource.Hold);
+        json.WriteString("wanted", GetNodeName(resource.Wanted));
+        json.WriteBoolean("stopped", resource.Stopped);
+        json.WriteBoolean("held", resource.Held);
+        json.WriteString("moved_to", GetNodeName(resource.MovedTo));
+        json.WriteBoolean("needs_operator", resource.NeedsOperator);
+        json.WriteObjects("failures", resource.Failures, failure =>
+        {
+            json.WriteString("node", GetNodeName(failure.Node));
+            json.WriteNumber("count", failure.Count);
+            json.WriteString("reason", failure.Reason);
+        });
+    }
+
+    /// <summary>Writes the fields of a node into the current JSON object.</summary>
+    public static void WriteFields(Utf8JsonWriter json, ResourceNode node)
+    {
+        json.WriteNumber("id", node.Node);
+        json.WriteString("name", node.Name);
+        json.WriteBoolean("present", node.Present);
+        json.WriteBoolean("standby", node.Standby);
+        json.WriteBoolean("confirmed_down", node.ConfirmedDown);
+        json.WriteBoolean("section_differs", node.SectionDiffers);
+        json.WriteBoolean("keeper_missing", node.KeeperMissing);
+        if (node.MissingSinceUnixMs > 0) json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
+    }
+
+    /// <summary>Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.</summary>
+    public void WriteNodeWarnings(Utf8JsonWriter json)
+    {
+        json.WriteArray("section_differs", table.Nodes.Where(static node => node.SectionDiffers), node => json.WriteStringValue(node.Name));
+        json.WriteArray("keeper_missing", table.Nodes.Where(static node => node.KeeperMissing), node => json.WriteStringValue(node.Name));
+    }
+
+    /// <summary>Returns whether a resource should be running but is not, and will not recover soon by itself. This includes a resource whose keeper disappeared during a stop.</summary>
+    public static bool IsDown(ResourceStatus resource) => resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
+
+    private static string FormatNumber(ulong value) => value.ToString(CultureInfo.InvariantCulture);
+
+    private static string FormatFailureCount(ResourceFailures failure) => failure.Count == 1 ? "failed once" : $"failed {FormatNumber(failure.Count)} times";
+
+    private static TextStyle GetTone(ResourceStatus resource) => resource.State switch
+    {
+        ResourceState.Running => TextStyle.Good,
+        ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown => TextStyle.Warning,
+        ResourceState.Failed or ResourceState.Blocked => TextStyle.Bad,
+        _ => TextStyle.Normal,
+    };
+
+    private void AddHeadline(Screen screen, ResourceStatus resource)
+    {
+        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var symbol = IsDown(resource) ? symbols.Cross : resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown ? symbols.Triangle : symbols.Dot;
+        screen.AddLine(new Span($" {resource.Name} ({resource.Type})  "), new Span($"{symbol} {FormatState(resource)}", GetTone(resource)));
+    }
+
+    private Span[] CreateSummaryRow(ResourceStatus resource) =>
+        [new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTone(resource)), new(GetNodeName(resource.Owner) ?? "-")];
+
+    private List<string> GetOperatorOverrides(ResourceStatus resource)
+    {
+        var overrides = new List<string>();
+        if (resource.Stopped)
+            overrides.Add("stopped");
+        if (resource.Held)
+            overrides.Add("held");
+        if (GetNodeName(resource.MovedTo) is { } node)
+            overrides.Add($"moved to {node}");
+        return overrides;
+    }
+
+    private Span FormatFailures(ResourceStatus resource) => resource.Failures.Count == 0
+        ? new Span("-")
+        : new Span(string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")), TextStyle.Warning);
+
+    // Describes resources that are down, nodes in standby, and nodes with a different resources section or no keeper.
+    private void AddNotes(Screen screen)
+    {
+        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var down = table.Resources.Where(IsDown).ToList();
+        var standby = table.Nodes.Where(static node => node.Standby).ToList();
+        foreach (var resource in down.Take(DescribedResourcesMax))
+            screen.AddLine(new Span($" {symbols.Bar} {Describe(resource)}."));
+        if (down.Count > DescribedResourcesMax)
+            screen.AddLine(new Span($" {symbols.Bar} {down.Count - DescribedResourcesMax} more are not running."));
+        foreach (var node in standby)
+            screen.AddLine(new Span($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
+        var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1 && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
+        AddNodeWarning(screen, static node => node.SectionDiffers, (names, has, _) =>
+            $"{names} {has} {(noMemberHasActiveSection ? "different `resources:` sections" : "a `resources:` section that differs from the active one")}. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload");
+        AddNodeWarning(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, location) =>   // A node without the section may not need a keeper yet.
+            $"{names} {has} no responding keeper and cannot start resources. On {location}: systemctl start membership-keeper");
+        var next = down.Take(1).Select(static resource => $"mbr why {resource.Name}").Concat(standby.Take(1).Select(static node => $"mbr node online {node.Name}")).ToList();
+        if (next.Count > 0)
+            screen.AddLine(new Span($" {symbols.Corner} next: {string.Join($" {symbols.Separator} ", next)}"));
+    }
+
+    private void AddNodeWarning(Screen screen, Func<ResourceNode, bool> isAffected, Func<string, string, string, string> formatWarning)
+    {
+        List<string> names = [.. table.Nodes.Where(isAffected).Select(static node => node.Name)];
+        if (names.Count == 0)
+            return;
+        var text = names.Count == 1 ? formatWarning(names[0], "has", "that node") : formatWarning(NameList.Format(names), "have", "those nodes");
+        screen.AddLine(new Span($" {Symbols.ForTerminal(screen.Terminal).Bar} {text}", TextStyle.Warning));
+    }
+}

@@ -1,0 +1,102 @@
+using Membership.Cli.Status;
+using Membership.Client;
+using Membership.V1;
+
+namespace Membership.Cli.Ring;
+
+/// <summary>Formats the events of a ring subscription as output lines.</summary>
+/// <remarks>The daemon omits the ring id and incarnation ids when they have not changed, so this class caches their last values.</remarks>
+internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWriter(lines, json)
+{
+    private readonly Dictionary<uint, string> _incarnations = [];
+    private readonly Dictionary<uint, string> _names = [];
+    private string _ringId = "";
+    private string _viewId = "";
+
+    /// <summary>Writes the line for a view.</summary>
+    public void WriteView(View view)
+    {
+        _viewId = view.Id;
+        foreach (var member in view.Members)
+            _names[member.Node] = member.Name;
+        if (!IsJson)
+        {
+            Lines.AddTextLine($"-- {ViewFormatter.FormatLine(view)}");
+            return;
+        }
+        var line = Lines.BeginEvent("view");
+        line.WriteString("kind", view.Transitional ? "transitional" : "regular");
+        line.WriteString("id", view.Id);
+        line.WriteNumber("number", view.Number);
+        line.WriteObjects("members", view.Members, member =>
+        {
+            line.WriteNumber("node", member.Node);
+            line.WriteString("boot", member.Boot);
+        });
+        line.WriteString("previous", view.Previous);
+        line.WriteNumber("t_ns", view.TNs);
+        Lines.EndEvent();
+    }
+
+    /// <summary>Writes the line for a message delivered at <paramref name="tNs"/>.</summary>
+    public void WriteMessage(RingMessage message, long tNs)
+    {
+        if (message.RingId.Length > 0)
+            _ringId = message.RingId;
+        if (message.Boot.Length > 0)
+            _incarnations[message.Sender] = message.Boot;
+
+        // A headers-only stream provides the size and digest instead of the payload.
+        Span<byte> sha = stackalloc byte[ShaBytes];
+        GetDigestPrefix(message.Sha256.Span, message.Payload, sha);
+        var size = message.Sha256.Length >= ShaBytes ? message.Size : (uint)message.Payload.Length;
+        if (!IsJson)
+        {
+            Lines.AddTextLine($"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  " +
+                $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
+            return;
+        }
+        var line = Lines.BeginEvent("message");
+        line.WriteString("ring_id", _ringId);
+        line.WriteNumber("seq", message.Seq);
+        line.WriteNumber("index", message.Index);
+        line.WriteString("view", _viewId);
+        line.WriteNumber("sender", message.Sender);
+        line.WriteString("boot", _incarnations.GetValueOrDefault(message.Sender, ""));
+        line.WriteNumber("counter", message.Counter);
+        line.WriteString("level", EnumNames.Format(message.Level));
+        line.WriteNumber("size", size);
+        WriteDigest(line, sha);
+        line.WriteNumber("t_ns", tNs);
+        WritePayload(line, message.Payload);
+        Lines.EndEvent();
+    }
+
+    /// <summary>Writes the line for the receipt of a message that this client sent.</summary>
+    public void WriteReceipt(in MulticastReceipt receipt, int size, ReadOnlySpan<byte> sha)
+    {
+        if (!IsJson)
+        {
+            Lines.AddTextLine(receipt.Failure is { } reason
+                ? $"failed: {reason}"
+                : $"delivered as {receipt.RingId} {receipt.Seq}.{receipt.Index}  #{receipt.Counter}  {size} B  sha256 {Convert.ToHexStringLower(sha)}");
+            return;
+        }
+        var line = Lines.BeginEvent(receipt.Failure is null ? "sent" : "failed");
+        line.WriteNumber("counter", receipt.Counter);
+        if (receipt.Failure is { } failure)
+        {
+            line.WriteString("reason", failure);
+        }
+        else
+        {
+            line.WriteString("ring_id", receipt.RingId);
+            line.WriteNumber("seq", receipt.Seq);
+            line.WriteNumber("index", receipt.Index);
+            line.WriteNumber("size", size);
+            WriteDigest(line, sha);
+        }
+        line.WriteNumber("t_ns", receipt.DeliveredAtNs);
+        Lines.EndEvent();
+    }
+}

@@ -1,0 +1,121 @@
+using System.Globalization;
+using System.Text.Json;
+using Membership.Client;
+using Membership.V1;
+
+namespace Membership.Cli.Status;
+
+/// <summary>Formats a quorum state as a screen, a single line or JSON.</summary>
+internal static class QuorumFormatter
+{
+    /// <summary>Formats a quorum state as one line, such as <c>QUORATE 3/3 votes (need 2): reason</c>.</summary>
+    public static string FormatLine(Quorum quorum) =>
+        $"{(quorum.Quorate ? "QUORATE" : "NOT QUORATE")} {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded}): {quorum.Reason}";
+
+    /// <summary>Describes the exclusive period, in which this partition has quorum and no node outside it can act (invariant I31).</summary>
+    /// <param name="quorum">The quorum state.</param>
+    /// <param name="remaining">The time until the period ends, or zero if it has expired.</param>
+    /// <param name="beginsIn">The time until the period begins, or zero if it has begun.</param>
+    public static string DescribeExclusivity(Quorum quorum, TimeSpan remaining, TimeSpan beginsIn) =>
+        !quorum.Quorate ? "not exclusive: there is no quorum"
+        : quorum.QuorateUntilNs == 0 ? "never exclusive: another partition may also be quorate (a single node in two-node mode), or this daemon does not report lease times"
+        : remaining == TimeSpan.Zero ? "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it"
+        : beginsIn > TimeSpan.Zero ? $"not exclusive for another {FormatDuration(beginsIn)}: members of an earlier view may still hold a lease"
+        : $"exclusive: no node outside this view can act for another {FormatDuration(remaining)}, renewed while the ring is running";
+
+    /// <summary>Draws the quorum state, its reason, and each node's votes and presence.</summary>
+    public static Screen Draw(ExclusiveTime time, Terminal terminal)
+    {
+        var quorum = time.Quorum;
+        var symbols = Symbols.ForTerminal(terminal);
+        var screen = new Screen(terminal);
+        var view = quorum.View is { } current ? $"   view {current.Number} ({current.Id})" : "   no view yet";
+        screen.AddTruncatedLine(
+            [new Span(quorum.Quorate ? $" {symbols.Dot} QUORATE" : $" {symbols.Cross} NOT QUORATE", quorum.Quorate ? TextStyle.Good : TextStyle.Bad)],
+            [new Span($"   {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded})")],
+            [new Span($"   mode {quorum.Mode}")],
+            [new Span(view)],
+            [new Span($"   epoch {quorum.Epoch}")]);
+        if (quorum.Reason.Length > 0)
+            screen.AddLine(new Span($" {symbols.Bar} {quorum.Reason}"));
+        if (quorum.QuorateUntilNs != 0 || (quorum.Quorate && quorum.Flags.Contains("two-node")))
+            screen.AddLine(new Span($" {symbols.Bar} {DescribeExclusivity(quorum, time.Left, time.BeginsIn)}"));
+        if (quorum.Synchronizing)
+            screen.AddLine(new Span($" {symbols.Bar} still waiting for the quorum reports of this view's members."));
+        if (quorum.Flags.Count > 0)
+            screen.AddLine(new Span($" {symbols.Bar} active flags: {string.Join(", ", quorum.Flags)}"));
+        if (quorum.Witness is { } witness)
+            screen.AddLine(new Span($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
+        if (!quorum.Quorate)
+            screen.AddLine(new Span($" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
+        screen.AddLine();
+
+        var table = new Table("NODE", "ID", "VOTES", "PRESENT");
+        foreach (var member in quorum.Members)
+            table.AddRow(
+                new Span(member.Name),
+                new Span(member.Node.ToString(CultureInfo.InvariantCulture)),
+                new Span(member.Votes.ToString(CultureInfo.InvariantCulture)),
+                member.Present ? new Span("yes", TextStyle.Good) : new Span("no", TextStyle.Bad));
+        table.WriteTo(screen);
+        return screen;
+    }
+
+    /// <summary>Writes the fields of a quorum state into the current JSON object.</summary>
+    public static void WriteFields(Utf8JsonWriter json, Quorum quorum)
+    {
+        json.WriteBoolean("quorate", quorum.Quorate);
+        json.WriteNumber("votes", quorum.Votes);
+        json.WriteNumber("needed", quorum.VotesNeeded);
+        json.WriteNumber("expected", quorum.VotesExpected);
+        json.WriteString("reason", quorum.Reason);
+        json.WriteString("mode", quorum.Mode);
+        json.WriteArray("flags", quorum.Flags, json.WriteStringValue);
+        json.WriteObject("view", quorum.View, view => // Null before the daemon's first view.
+        {
+            json.WriteNumber("number", view.Number);
+            json.WriteString("ring_id", view.Id);
+        });
+        json.WriteObjects("members", quorum.Members, member =>
+        {
+            json.WriteNumber("id", member.Node);
+            json.WriteString("name", member.Name);
+            json.WriteNumber("votes", member.Votes);
+            json.WriteBoolean("present", member.Present);
+        });
+        json.WriteNumber("epoch", quorum.Epoch);
+        json.WriteBoolean("synchronizing", quorum.Synchronizing);
+        json.WriteObject("witness", quorum.Witness, witness => // Null if no witness is configured.
+        {
+            json.WriteString("address", witness.Address);
+            json.WriteString("algorithm", witness.Algorithm);
+            json.WriteNumber("votes", witness.Votes);
+            json.WriteBoolean("connected", witness.Connected);
+            json.WriteBoolean("granted", witness.Granted);
+            json.WriteNumber("epoch", witness.Epoch);
+            json.WriteNumber("lease_ms", witness.LeaseMs);
+            json.WriteString("reason", witness.Reason);
+        });
+        json.WriteNumber("revision", quorum.Revision);
+        json.WriteNumber("t_ns", quorum.TNs);
+        json.WriteNumber("quorate_until_ns", quorum.QuorateUntilNs);
+        json.WriteNumber("exclusive_from_ns", quorum.ExclusiveFromNs);
+        json.WriteNumber("quorate_for_ms", quorum.QuorateForMs);
+        json.WriteNumber("exclusive_in_ms", quorum.ExclusiveInMs);
+        json.WriteNumber("rules", quorum.Rules);
+        json.WriteArray("rules_await", quorum.RulesAwait, json.WriteNumberValue);
+    }
+
+    private static string FormatDuration(TimeSpan time) => Durations.FormatAge((long)time.TotalMilliseconds);
+
+    private static string DescribeWitness(WitnessState witness)
+    {
+        var state = !witness.Connected ? "not connected" : witness.Granted ? $"granted for {Durations.FormatAge(witness.LeaseMs)}" : "not granted";
+        var reason = witness.Reason.Length > 0 ? $": {witness.Reason}" : "";
+        return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) {state}{reason}";
+    }
+
+    private static string SuggestFix(Quorum quorum) => quorum.Flags.Any(static flag => flag is "waiting-for-all" or "no-record")
+        ? "mbr quorum cancel-wait-for-all, but only when the missing nodes are certainly down"
+        : "quorum returns automatically once the fault is fixed";
+}

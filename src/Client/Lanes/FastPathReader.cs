@@ -1,0 +1,134 @@
+namespace Membership.Client;
+
+/// <summary>An application continuation whose awaited result has arrived.</summary>
+internal interface IResumable
+{
+    /// <summary>Resumes the continuation inline on the calling thread, or on the thread pool.</summary>
+    void Resume(bool inline);
+}
+
+/// <summary>The result of dispatching one response.</summary>
+/// <param name="End">The error if the response ended the session, otherwise null.</param>
+/// <param name="First">The continuation to resume first.</param>
+/// <param name="Second">The continuation to resume next. It runs concurrently if the first one blocks the thread.</param>
+internal readonly record struct DispatchResult(MembershipException? End, IResumable? First, IResumable? Second = null);
+
+/// <summary>Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch per message.</summary>
+/// <remarks>If application code blocks the thread for longer than <see cref="InlineTimeMax"/>, a new thread takes over reading. Continuations then run on the thread pool for a period that starts at one second and doubles each time.</remarks>
+internal sealed class FastPathReader : IDisposable
+{
+    /// <summary>The largest response that is resumed inline: one or two small messages or receipts. After a larger one, the application runs in parallel with reading.</summary>
+    private const int InlineResponseBytesMax = 512;
+
+    private const long NotOccupied = 0;
+
+    /// <summary>The maximum time for which application code may occupy the reader thread.</summary>
+    private static readonly TimeSpan InlineTimeMax = TimeSpan.FromMilliseconds(10);
+
+    private static readonly TimeSpan PoolFallbackMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PoolFallbackMax = TimeSpan.FromMinutes(1);
+
+    private readonly TaskCompletionSource<MembershipException?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly FastPathSocket _socket;
+    private readonly Func<ReadOnlySpan<byte>, DispatchResult> _dispatch;
+    private readonly TimeProvider _time;
+    private readonly ITimer _monitorTimer;
+    private long _occupiedSince;       // The timestamp since which application code has occupied the reader thread.
+    private long _lastBlockedAt;      // This field and the next are written by the monitor timer before it starts the thread that reads them.
+    private TimeSpan _poolFallback;
+    private int _wakes;
+    private int _wakesSeen;   // The value of the counter above at the monitor's last check.
+    private int _isMonitored;
+    private IResumable? _next;   // The second continuation, pending while the first may block the thread.
+
+    /// <param name="socket">The socket to read. No one else may read it.</param>
+    /// <param name="dispatch">Dispatches a response. It must not retain the bytes.</param>
+    /// <param name="time">The clock that measures how long application code runs.</param>
+    public FastPathReader(FastPathSocket socket, Func<ReadOnlySpan<byte>, DispatchResult> dispatch, TimeProvider time)
+    {
+        (_socket, _dispatch, _time) = (socket, dispatch, time);
+        _monitorTimer = time.CreateTimer(static reader => ((FastPathReader)reader!).CheckForBlockedReader(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Reads until a response ends the session and returns the error, or until the socket closes and returns null.</summary>
+    public Task<MembershipException?> RunAsync()
+    {
+        Start();
+        return _ended.Task;
+    }
+
+    public void Dispose() => _monitorTimer.Dispose();
+
+    private void Start()
+    {
+        try
+        {
+            new Thread(ReadAll) { IsBackground = true, Name = "membership read" }.Start();
+        }
+        catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
+        {
+            _ended.TrySetException(refused);   // The process is at its thread limit, so the socket can no longer be read.
+        }
+    }
+
+    private void ReadAll()
+    {
+        try
+        {
+            MembershipException? end = null;
+            Interlocked.Exchange(ref _next, null)?.Resume(inline: false);   // Resume a continuation left behind by the previous, blocked reader thread.
+            while (end is null && _socket.TryRead(out var response))
+            {
+                (end, var first, var second) = _dispatch(response);
+                if (response.Length <= InlineResponseBytesMax && (_poolFallback == TimeSpan.Zero || _time.GetElapsedTime(_lastBlockedAt) >= _poolFallback))
+                {
+                    if (!ResumeInline(first, second)) return;
+                    continue;
+                }
+                first?.Resume(inline: false);
+                second?.Resume(inline: false);
+            }
+            _ended.TrySetResult(end);
+        }
+        catch (Exception exception)
+        {
+            _ended.TrySetException(exception);
+        }
+    }
+
+    // Resumes the continuations inline. Returns false if another thread has taken over reading in the meantime.
+    private bool ResumeInline(IResumable? first, IResumable? second)
+    {
+        Volatile.Write(ref _next, second);
+        long now = Math.Max(1, _time.GetTimestamp());
+        _wakes++;
+        Interlocked.Exchange(ref _occupiedSince, now);   // Set this before checking the monitor, which rechecks it after stopping, so that a blocked thread is never missed.
+        if (Volatile.Read(ref _isMonitored) == 0) StartMonitor();
+        first?.Resume(inline: true);
+        Interlocked.Exchange(ref _next, null)?.Resume(inline: true);
+        return Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, now) == now;
+    }
+
+    private void StartMonitor()
+    {
+        Volatile.Write(ref _isMonitored, 1);
+        _monitorTimer.Change(InlineTimeMax, InlineTimeMax);
+    }
+
+    private void CheckForBlockedReader()
+    {
+        long since = Volatile.Read(ref _occupiedSince);
+        if (since != NotOccupied && _time.GetElapsedTime(since) >= InlineTimeMax && Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, since) == since)
+        {
+            _lastBlockedAt = _time.GetTimestamp();
+            _poolFallback = _poolFallback == TimeSpan.Zero ? PoolFallbackMin : Delays.Backoff(_poolFallback, PoolFallbackMax, earlierFailures: 1);
+            Start();
+        }
+        bool isQuiet = since == NotOccupied && _wakes == _wakesSeen;
+        _wakesSeen = _wakes;
+        if (!isQuiet) return;
+        _monitorTimer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Interlocked.Exchange(ref _isMonitored, 0);
+        if (Volatile.Read(ref _occupiedSince) != NotOccupied) StartMonitor();
+    }
+}

@@ -1,0 +1,69 @@
+using Membership.Daemon.Configuration;
+using Membership.V1;
+
+namespace Membership.Daemon.Access;
+
+/// <summary>A caller's role, with a description of the rule that granted it.</summary>
+internal readonly record struct RoleDecision(Role Role, string Reason);
+
+/// <summary>Assigns roles to callers. Root and the daemon's own user are admins. Any other caller gets the highest role that an entry of <c>api.roles</c> grants it.</summary>
+/// <remarks>Immutable and deterministic. There are no deny entries: a caller that no entry matches has no role.</remarks>
+internal sealed class RoleAssignments
+{
+    private readonly uint _ownUser;
+    private readonly List<(RoleGrant Grant, uint? Id)> _grants = [];
+
+    /// <param name="accounts">Resolves user and group names to ids, once at construction.</param>
+    public RoleAssignments(IEnumerable<RoleGrant> grants, LocalAccounts accounts, uint ownUser)
+    {
+        _ownUser = ownUser;
+        Accounts = accounts;
+        foreach (var grant in grants.OrderByDescending(grant => grant.Role))
+        {
+            var id = grant.Kind switch
+            {
+                Grantee.User => accounts.FindUserId(grant.Name),
+                Grantee.Group => accounts.FindGroupId(grant.Name),
+                _ => null,
+            };
+            if (grant.Kind is Grantee.User or Grantee.Group && id is null) UnresolvedGrants.Add(grant);
+            else _grants.Add((grant, id));
+        }
+    }
+
+    /// <summary>The local accounts that were used to resolve the grants.</summary>
+    public LocalAccounts Accounts { get; }
+
+    /// <summary>The grants whose user or group does not exist on this host. They match no caller.</summary>
+    public List<RoleGrant> UnresolvedGrants { get; } = [];
+
+    /// <summary>True if local users other than root and the daemon's user may use the Unix socket.</summary>
+    public bool AllowsOtherUsers => _grants.Exists(each => each.Grant.Kind != Grantee.Certificate);
+
+    /// <summary>Returns the role of a caller and the rule that grants it.</summary>
+    public RoleDecision ResolveRole(Caller caller)
+    {
+        if (caller is Caller.Process { Peer.UserId: var user })
+        {
+            if (user == 0) return new RoleDecision(Role.Admin, "root is admin");
+            if (user == _ownUser) return new RoleDecision(Role.Admin, "the daemon runs as this user");
+        }
+        foreach (var (grant, id) in _grants)
+        {
+            if (Matches(grant, id, caller)) return new RoleDecision(grant.Role, $"{grant.Path} lists {grant.Text}");
+        }
+        return new RoleDecision(Role.Unspecified, "no entry in api.roles matches this caller");
+    }
+
+    private static bool Matches(RoleGrant grant, uint? id, Caller caller) => (grant.Kind, caller) switch
+    {
+        (Grantee.User, Caller.Process process) => process.Peer.UserId == id,
+        (Grantee.Group, Caller.Process process) => process.Peer.GroupId == id || process.Groups.Any(group => group == id),
+        (Grantee.Others, Caller.Process) => true,
+        (Grantee.Certificate, Caller.Certificate certificate) => grant.Name == "*" || certificate.Names.Any(name => NamesMatch(name, grant.Name)),
+        _ => false,
+    };
+
+    // DNS names and the scheme and host of a URI are case-insensitive. A CA that issues names differing only in case to different holders is not supported.
+    private static bool NamesMatch(string name, string granted) => name.Equals(granted, StringComparison.OrdinalIgnoreCase);
+}

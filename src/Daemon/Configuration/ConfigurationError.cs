@@ -1,0 +1,80 @@
+using System.Globalization;
+
+namespace Membership.Daemon.Configuration;
+
+/// <summary>A configuration error or warning, with its source location.</summary>
+/// <param name="File">The path of the file as the operator gave it.</param>
+/// <param name="Line">The 1-based line number, or 0 if the error has no source location.</param>
+/// <param name="Column">The 1-based column number, or 0 if the error has no source location.</param>
+/// <param name="Path">The key path, such as <c>nodes[1].links[0]</c>; empty if the error concerns the whole file.</param>
+/// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
+internal sealed record ConfigurationError(string File, int Line, int Column, string Path, string Text)
+{
+    /// <summary>Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.</summary>
+    public override string ToString()
+    {
+        var location = Line == 0 ? File : string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}");
+        return Path.Length == 0 ? $"{location}: {Text}" : $"{location}: {Path} {Text}";
+    }
+}
+
+/// <summary>Collects the errors and warnings of one file. Errors are returned in file order.</summary>
+internal sealed class ConfigurationErrorList(string file)
+{
+    /// <summary>The maximum number of errors that are listed. Further errors are only counted.</summary>
+    public const int MaxListed = 100;
+
+    private readonly List<ConfigurationError> _errors = [];
+    private readonly List<ConfigurationError> _warnings = [];
+    private int _unlisted;
+
+    /// <summary>The path of the file as the operator gave it.</summary>
+    public string File { get; } = file;
+
+    /// <summary>True if there are no errors. There may still be warnings.</summary>
+    public bool IsEmpty => _errors.Count == 0;
+
+    /// <summary>The errors, sorted by source location.</summary>
+    public IReadOnlyList<ConfigurationError> Errors
+    {
+        get
+        {
+            List<ConfigurationError> sorted = [.. _errors.OrderBy(m => m.Line).ThenBy(m => m.Column)];
+            if (_unlisted > 0) sorted.Add(new ConfigurationError(File, 0, 0, "", $"{(_unlisted == 1 ? "1 more error is" : $"{_unlisted} more errors are")} not listed. Correct the errors above first."));
+            return sorted;
+        }
+    }
+
+    /// <summary>Warnings about settings that are valid but may not have the intended effect.</summary>
+    public IReadOnlyList<ConfigurationError> Warnings => _warnings;
+
+    /// <summary>Adds an error at a source location. <paramref name="text"/> has the form "is VALUE, LIMIT. REMEDY".</summary>
+    public void Add(YamlNode at, string path, string text) => Add(new ConfigurationError(File, at.Line, at.Column, path, text));
+
+    /// <summary>Adds an error like <see cref="Add(YamlNode, string, string)"/>, for a message that is expensive to build. The message is not built if the error is only counted.</summary>
+    public void Add(YamlNode at, string path, Func<string> text)
+    {
+        if (_errors.Count < MaxListed) Add(at, path, text());
+        else _unlisted++;
+    }
+
+    /// <summary>Adds an error for a line. Allocates nothing, not even the message, if the error is only counted.</summary>
+    public void Add<T>(int line, in T state, Func<T, string> text)
+    {
+        if (_errors.Count < MaxListed) Add(new ConfigurationError(File, line, 1, "", text(state)));
+        else _unlisted++;
+    }
+
+    /// <summary>Adds an error, or only counts it if the list is full.</summary>
+    public void Add(ConfigurationError error)
+    {
+        if (_errors.Count < MaxListed) _errors.Add(error);
+        else _unlisted++;
+    }
+
+    /// <summary>Adds a warning at a source location.</summary>
+    public void Warn(YamlNode at, string path, string text) => _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
+
+    /// <summary>Adds a warning about the file as a whole.</summary>
+    public void Warn(string text) => _warnings.Add(new ConfigurationError(File, 0, 0, "", text));
+}

@@ -1,0 +1,36 @@
+using System.Collections.Concurrent;
+using Membership.Dlm;
+using Membership.V1;
+
+namespace Membership.Daemon.Locks;
+
+/// <summary>Routes lock events from the ring thread to client sessions, without ever blocking the ring thread.</summary>
+internal sealed class LockEventRouter
+{
+    private readonly ConcurrentDictionary<uint, LockClientSession> _clients = new();
+
+    /// <summary>Registers a client to receive the events of its session. Called on the ring thread.</summary>
+    public void Add(uint session, LockClientSession client) => _clients[session] = client;
+
+    /// <summary>Unregisters a client that has disconnected.</summary>
+    public void Remove(uint session)
+    {
+        if (_clients.TryRemove(session, out var client)) client.Detach();
+    }
+
+    /// <summary>Delivers a lock event to its client. Called on the ring thread.</summary>
+    public void Notify(in LockEvent lockEvent, WakeupBatch wakes)
+    {
+        if (!_clients.TryGetValue(lockEvent.Session.Number, out var client)) return;
+        client.Send(lockEvent);
+        wakes.Raise(client.ResponsesReady);
+    }
+
+    /// <summary>Tells the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>
+    public Task MigrateSessionsAsync()
+    {
+        var migrating = _clients.Values.Where(static client => client.CanMigrate).ToList();
+        foreach (var client in migrating) client.Send(new HoldResponse { Leaving = new LockLeaving() });
+        return Task.WhenAll(migrating.Select(static client => client.Detached));
+    }
+}

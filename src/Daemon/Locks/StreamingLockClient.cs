@@ -1,0 +1,99 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Grpc.Core;
+using Membership.Daemon.Streams.Lanes;
+using Membership.Grpc.Messages;
+using Membership.V1;
+
+namespace Membership.Daemon.Locks;
+
+/// <summary>A lock client with an open stream. Queues its responses and writes them to the gRPC call or to its fast-path socket.</summary>
+internal sealed class StreamingLockClient : LockClientSession
+{
+    private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
+
+    /// <summary>Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring thread.</summary>
+    public static readonly FastPathRequestFormat<HoldRequest> Requests = new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
+
+    /// <summary>The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease expires.</summary>
+    private const int ResponsesMax = 65536;
+
+    /// <summary>The additional responses allowed for each lock of the session. One turn of the ring thread may both grant a lock and report a waiter.</summary>
+    private const int ResponsesPerLock = 2;
+
+    /// <summary>The maximum number of queued responses that the ring thread writes inline.</summary>
+    private const int InlineResponsesMax = 4;
+
+    private const int LengthBytes = 4;
+    private const int WriteBytes = FastPathOffer.RingThreadIoBytesMax;
+
+    private readonly ConcurrentQueue<HoldResponse> _responses = new();
+    private byte[] _bytes = new byte[256];
+    private volatile FastPathConnection<HoldRequest>? _fastPath;
+    private volatile bool _hasEnded;
+
+    /// <summary>Sends all further responses through the fast-path socket that the client has opened.</summary>
+    public void SwitchToFastPath(FastPathConnection<HoldRequest> fastPath)
+    {
+        _fastPath = fastPath;
+        ResponsesReady.CanRunInline = () => _responses.Count <= InlineResponsesMax;
+    }
+
+    /// <summary>Writes queued responses to the client until the session ends.</summary>
+    /// <exception cref="RpcException">The client has disconnected.</exception>
+    public async Task WriteAllAsync(IServerStreamWriter<HoldResponse> stream, CancellationToken cancellationToken)
+    {
+        try
+        {
+            for (var hasWritten = false; ;)   // hasWritten is reset after each wait
+            {
+                var armed = ResponsesReady.Arm();
+                var hasEnded = _hasEnded;
+                if (_responses.IsEmpty)
+                {
+                    if (hasEnded) return;
+                    await armed.WaitAsync(cancellationToken);
+                    hasWritten = false;
+                    continue;
+                }
+
+                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // do at most one write on the ring thread
+                hasWritten = true;
+                if (_fastPath is { } fastPath) await fastPath.WriteAsync(Encode(), cancellationToken);
+                else if (_responses.TryDequeue(out var response)) await stream.WriteAsync(response, cancellationToken);
+            }
+        }
+        finally
+        {
+            await Task.Yield();   // the last write may have run on the ring thread; move the cleanup off it
+        }
+    }
+
+    protected override void Enqueue(HoldResponse response)
+    {
+        if (_hasEnded) return;
+        _responses.Enqueue(response);
+        var limit = ResponsesMax + (ResponsesPerLock * PeakLockCount);
+        if (_responses.Count > limit) Close($"this client is not reading its responses: {limit} responses are queued");
+    }
+
+    protected override void OnEnd(string reason) => _hasEnded = true;
+
+    // Encodes as many responses as fit, each with a length prefix. Returns the memory instead of a length, because the buffer may have been replaced.
+    private ReadOnlyMemory<byte> Encode()
+    {
+        var length = 0;
+        while (length < WriteBytes && _responses.TryDequeue(out var response))
+        {
+            var size = response.CalculateSize();
+            if (_bytes.Length < length + LengthBytes + size) Array.Resize(ref _bytes, Math.Max(length + LengthBytes + size, 2 * _bytes.Length));
+            BinaryPrimitives.WriteInt32LittleEndian(_bytes.AsSpan(length), size);
+            response.WriteTo(_bytes.AsSpan(length + LengthBytes, size));
+            length += LengthBytes + size;
+        }
+
+        return _bytes.AsMemory(0, length);
+    }
+}

@@ -1,0 +1,52 @@
+using Google.Protobuf;
+using Membership.Links;
+using Membership.V1;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>A member's parsed problem report. Its texts come from other hosts and from programs, so they are made printable and limited in length.</summary>
+/// <param name="Problems">The problems that the member observes directly.</param>
+/// <param name="Hidden">The hidden problems that the member knows of.</param>
+/// <param name="ReceivedAt">The local monotonic timestamp at which the report arrived.</param>
+/// <param name="ClockOffset">How far the member's clock was ahead of the local clock, or null if the report has no time.</param>
+internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, IReadOnlyList<HiddenProblem> Hidden, long ReceivedAt, TimeSpan? ClockOffset)
+{
+    /// <summary>The maximum length of a message. Longer messages are truncated.</summary>
+    public const int TextMax = 600;
+
+    private const int NameMax = 200;
+
+    /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
+    /// <param name="from">The node that sent the report.</param>
+    /// <param name="report">The serialized report.</param>
+    /// <param name="at">The local monotonic timestamp at which the report arrived.</param>
+    /// <param name="clock">The local wall-clock time at which the report arrived.</param>
+    public static MemberProblemReport Parse(NodeId from, byte[] report, long at, DateTimeOffset clock)
+    {
+        try
+        {
+            var parsed = ProblemReport.Parser.ParseFrom(report);
+            return new MemberProblemReport(
+                [.. parsed.Problems.Where(static problem => problem.Id.Length is > 0 and <= NameMax).Take(ProblemRegistry.ReportedProblemsMax).Select(Sanitize)], [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameMax).Take(HiddenProblems.Max)],
+                at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            var kind = ProblemKind.ReportUnreadable;
+            var problem = new V1.Problem { Id = $"{kind.Name}:{from.Value}", Level = kind.Levels[0], About = $"{from.Value}", Text = $"The problem report from node {from.Value} cannot be parsed.", Next = "Run mbr status on that node." };
+            return new MemberProblemReport([problem], [], at, null);
+        }
+    }
+
+    /// <summary>Makes a problem's texts safe to print on one terminal line. A command that this would alter is removed, because nobody should run it.</summary>
+    public static V1.Problem Sanitize(V1.Problem problem)
+    {
+        problem.Id = Printable.Escape(problem.Id, NameMax);
+        problem.About = Printable.Escape(problem.About, NameMax);
+        problem.Text = Printable.Escape(problem.Text, TextMax);
+        problem.Next = Printable.Escape(problem.Next, TextMax);
+        problem.On = Printable.Escape(problem.On, NameMax);
+        if (Printable.Escape(problem.Command, TextMax) != problem.Command) problem.Command = "";
+        return problem;
+    }
+}

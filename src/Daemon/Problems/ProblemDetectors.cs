@@ -1,0 +1,22 @@
+namespace Membership.Daemon.Problems;
+
+/// <summary>The list of problem detectors. Each detector covers one area and is a pure function of <see cref="ProblemFacts"/>.</summary>
+internal static class ProblemDetectors
+{
+    private static readonly Func<ProblemFacts, IEnumerable<Problem>>[] Detectors =
+    [
+        QuorumProblems.Detect,
+        NodeProblems.Detect,
+        ConnectivityProblems.Detect,
+        LinkProblems.Detect,
+        ResourceProblems.Detect,
+        KeeperProblems.Detect,
+        FenceProblems.Detect,
+        FenceSetupProblems.Detect,
+        HostProblems.Detect,
+        ClusterProblems.Detect,
+    ];
+
+    /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>
+    public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) => [.. Detectors.SelectMany(detect => detect(facts)).DistinctBy(static problem => problem.Id)];
+}

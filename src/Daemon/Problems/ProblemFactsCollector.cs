@@ -1,0 +1,46 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Counting;
+using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Views;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Collects a <see cref="ProblemFacts"/> snapshot from the daemon's components.</summary>
+/// <param name="self">The configuration of the local node.</param>
+/// <param name="configuration">The active configuration.</param>
+/// <param name="status">Fetches a snapshot from the ring thread.</param>
+/// <param name="quorumStates">Provides the quorum state.</param>
+/// <param name="resources">Provides the state of the resources and of the local keeper.</param>
+/// <param name="process">Samples measurements of this process.</param>
+/// <param name="hostInspector">Collects facts about this host.</param>
+/// <param name="formatter">Formats quorum messages and replaces node ids in them with node names.</param>
+/// <param name="registry">Provides the clock offsets of the other members.</param>
+/// <param name="reload">Provides the configuration file as it was last loaded.</param>
+/// <param name="allowsFaults">True if this daemon allows fault injection.</param>
+internal sealed class ProblemFactsCollector(
+    NodeConfiguration self, CurrentConfiguration configuration, RingSnapshotSource<RingSnapshot> status, QuorumHistory quorumStates, ResourceFeed resources, Func<ProcessSample> process, HostInspector hostInspector, ProtoQuorum formatter, ProblemRegistry registry, ConfigurationReload reload, bool allowsFaults)
+{
+    /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs two system calls.</summary>
+    /// <remarks>The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the configuration file is written or reloaded.</remarks>
+    public int GetLocalStateHash() => HashCode.Combine(hostInspector.FreeSpaceLevel, resources.IsKeeperResponding, resources.KeeperSilence > KeeperProblems.FrozenAfter, hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount, resources.Findings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
+
+    /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
+    public async Task<ProblemFacts> CollectAsync(CancellationToken cancellationToken)
+    {
+        var (ring, isFresh) = await status.GetAsync(cancellationToken);
+        var activeConfiguration = ring?.Configuration ?? configuration.Value;
+        var hostFacts = hostInspector.Collect(activeConfiguration);
+        return new ProblemFacts(activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.States.Current, process(), formatter)
+        {
+            Host = hostFacts,
+            SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
+            IsReloadNeeded = hostFacts.ConfigurationText is { } text && text != EffectiveConfiguration.Format(reload.File),
+            Keeper = resources.IsKeeperResponding is { } answers ? new KeeperFacts(answers, resources.KeeperVersion) { TimeSinceLastMessage = resources.KeeperSilence, Findings = resources.Findings, Watchdog = resources.WatchdogStatus } : null,
+            UnresponsiveDevices = activeConfiguration.Nodes.Select(static node => node.Name).Where(name => resources.Fencing.GetLastResult(name)?.UnresponsiveDevices is not null).ToDictionary(static name => name, name => resources.Fencing.GetLastResult(name)!.UnresponsiveDevices!),   // not null: checked by the Where clause
+            LatePowerOffs = resources.Fencing.LateOffs.All,
+            ClockOffsets = registry.ClockOffsets,
+            AllowsFaults = allowsFaults,
+        };
+    }
+}

@@ -1,0 +1,74 @@
+using Membership.Daemon.Ring;
+using Membership.Daemon.Views;
+using Membership.Grpc.Server;
+using Microsoft.AspNetCore.Routing;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Keeps the problem list up to date and reports locally observed problems to the other members.</summary>
+/// <remarks>The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU.</remarks>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="registry">The problem list to update.</param>
+/// <param name="collectFacts">Collects the current facts.</param>
+/// <param name="time">The clock that schedules the checks.</param>
+/// <param name="file">Persists the hidden problems. If null, they are not persisted.</param>
+/// <param name="getLocalStateHash">Returns a hash of local state; a new value triggers an immediate evaluation. If null, local state is not polled.</param>
+internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Func<CancellationToken, Task<ProblemFacts>> collectFacts, TimeProvider time, HiddenProblemsFile? file = null, Func<int>? getLocalStateHash = null) : IDaemonModule
+{
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.</summary>
+    private const int IdleTicks = 20;
+
+    private readonly NextFailureForecaster _forecaster = new(host, time);
+
+    /// <summary>Returns the current ring snapshot, the problem list (most severe first) and the forecast for the next failure.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    public async Task<StatusInputs> GetStatusAsync(CancellationToken cancellationToken)
+    {
+        var facts = await collectFacts(cancellationToken);
+        var problems = registry.Update(ProblemDetectors.DetectAll(facts));
+        return new StatusInputs(facts.Ring, facts.IsFresh, problems, await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
+    }
+
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ProblemApi(registry));
+
+    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
+
+    /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(TickInterval, time);
+        try
+        {
+            var lastHash = 0;
+            for (var tick = 0; ; tick++)
+            {
+                if (getLocalStateHash?.Invoke() is { } hash && hash != lastHash)
+                {
+                    lastHash = hash;
+                    registry.NotifyChanged();
+                }
+
+                if (registry.ConsumeChange() || tick % IdleTicks == 0) await EvaluateAsync(cancellationToken);
+                await timer.WaitForNextTickAsync(cancellationToken);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
+        {
+            // The daemon is stopping.
+        }
+    }
+
+    private async Task EvaluateAsync(CancellationToken cancellationToken)
+    {
+        var facts = await collectFacts(cancellationToken);
+        var detected = ProblemDetectors.DetectAll(facts);
+        var problems = registry.Update(detected);
+        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleRetry(retrySoon: facts.Quorum is { ProtocolVersion: > 0 });
+        file?.SaveIfChanged(registry.Hidden);
+        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: true, cancellationToken);
+    }
+
+    private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) => [.. problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About)];
+}

@@ -1,0 +1,207 @@
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Membership.Links;
+using Membership.V1;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>The cluster-wide problem list. It merges locally detected problems with the other members' reports, and tracks how long each has lasted and which are hidden.</summary>
+/// <remarks>Thread-safe. The members that the ring thread calls never block.</remarks>
+/// <param name="self">The id of the local node.</param>
+/// <param name="time">The clock that measures how long problems have lasted.</param>
+internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
+{
+    /// <summary>The maximum number of problems a node reports. The most severe are kept.</summary>
+    public const int ReportedProblemsMax = 64;
+
+    /// <summary>A wall-clock adjustment of at least this size triggers a new report, so that the other members see the new time.</summary>
+    private static readonly TimeSpan ClockAdjustmentThreshold = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly HiddenProblems _hidden = new();
+    private readonly Dictionary<string, long> _firstSeen = [];   // by problem id: when this node first detected it
+    private readonly Dictionary<NodeId, MemberProblemReport> _memberReports = [];
+    private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _unparsedReports = [];   // each member's latest report that has not been parsed yet
+    private readonly long _start = time.GetTimestamp();
+    private IReadOnlyCollection<NodeId> _members = [];
+    private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
+    private bool _mustReport = true;
+    private bool _hasChanged;
+    private int _changes;
+    private string _lastReportFingerprint = "";
+    private DateTimeOffset _lastReportedClock;
+
+    /// <summary>The current problems, most severe first.</summary>
+    public IReadOnlyList<V1.Problem> Problems => Volatile.Read(ref _problems);
+
+    /// <summary>The entries for hidden problems, to be saved for the next daemon run.</summary>
+    public IReadOnlyList<HiddenProblem> Hidden
+    {
+        get
+        {
+            lock (_gate) return [.. _hidden.Entries];
+        }
+    }
+
+    /// <summary>How far each other member's clock is ahead of the local clock, according to its latest report.</summary>
+    public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets
+    {
+        get
+        {
+            lock (_gate) return _memberReports.Where(static reported => reported.Value.ClockOffset is not null).ToDictionary(static reported => reported.Key, static reported => reported.Value.ClockOffset!.Value);
+        }
+    }
+
+    /// <summary>Signals that the cluster state has changed and problems must be evaluated again. Called on the ring thread.</summary>
+    public void NotifyChanged()
+    {
+        Volatile.Write(ref _hasChanged, true);
+        Interlocked.Increment(ref _changes);
+    }
+
+    /// <summary>The number of changes signalled so far.</summary>
+    public int ChangeCount => Volatile.Read(ref _changes);
+
+    /// <summary>Returns true if a change was signalled since the last call, and resets the flag.</summary>
+    public bool ConsumeChange() => Interlocked.Exchange(ref _hasChanged, false);
+
+    /// <summary>Sets the current members and schedules a new report, because joining nodes have not seen earlier ones. Called on the ring thread.</summary>
+    public void SetMembers(IReadOnlyCollection<NodeId> members)
+    {
+        NotifyChanged();
+        Volatile.Write(ref _members, members);
+        Volatile.Write(ref _mustReport, true);
+    }
+
+    /// <summary>Stores a member's problem report for later parsing. Called on the ring thread.</summary>
+    public void ReceiveReport(NodeId from, byte[] report)
+    {
+        _unparsedReports[from] = (report, time.GetTimestamp(), time.GetUtcNow());
+        NotifyChanged();
+    }
+
+    /// <summary>Restores the hidden problems that an earlier daemon run saved.</summary>
+    public void RestoreHidden(IEnumerable<HiddenProblem> entries)
+    {
+        lock (_gate)
+        {
+            foreach (var entry in entries) _hidden.Merge(entry);
+        }
+    }
+
+    /// <summary>Hides a problem for the given duration; a duration of zero shows it again. Returns null if there is no such problem.</summary>
+    public V1.Problem? Hide(string id, TimeSpan duration)
+    {
+        lock (_gate)
+        {
+            if (_problems.FirstOrDefault(each => each.Id == id)?.Clone() is not { } found) return null;
+            _hidden.Hide(id, duration, time.GetUtcNow());
+            Volatile.Write(ref _mustReport, true);
+            NotifyChanged();
+            found.HiddenMs = (long)duration.TotalMilliseconds;
+            Volatile.Write(ref _problems, [.. _problems.Select(each => each.Id == id ? found : each)]);
+            return found;
+        }
+    }
+
+    /// <summary>Rebuilds the list from the locally detected problems and the members' latest reports.</summary>
+    public IReadOnlyList<V1.Problem> Update(IReadOnlyCollection<Problem> detected)
+    {
+        lock (_gate)
+        {
+            ParsePendingReports();
+            var now = time.GetUtcNow();
+            var all = detected.ToDictionary(static problem => problem.Id, problem => new ProblemCandidate(ToProto(problem), self, problem.IsObservedLocally));
+            foreach (var (node, reported) in _memberReports)
+            {
+                foreach (var problem in reported.Problems) Merge(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
+            }
+
+            foreach (var resolved in _firstSeen.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeen.Remove(resolved);
+            _hidden.RemoveExpired(now);
+            foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
+            Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
+                .OrderBy(static problem => problem.HiddenMs > 0).ThenByDescending(static problem => problem.Level).ThenByDescending(static problem => problem.SinceMs).ThenBy(static problem => problem.Id, StringComparer.Ordinal)]);
+            return _problems;
+        }
+    }
+
+    /// <summary>Builds the report for the other members, or returns null if they are up to date. A message in which only digits changed does not trigger a new report.</summary>
+    public byte[]? BuildReport(IEnumerable<Problem> detected)
+    {
+        lock (_gate)
+        {
+            var localProblems = detected.Where(static problem => problem.IsObservedLocally).OrderByDescending(static problem => problem.Level).Take(ReportedProblemsMax).Select(ToProto).ToList();
+            var fingerprint = string.Join('\n', localProblems.Select(static problem => $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
+            var clock = time.GetUtcNow() - time.GetElapsedTime(_start);   // constant unless the wall clock is adjusted
+            if (!Volatile.Read(ref _mustReport) && fingerprint == _lastReportFingerprint && (clock - _lastReportedClock).Duration() < ClockAdjustmentThreshold) return null;
+            Volatile.Write(ref _mustReport, false);
+            (_lastReportFingerprint, _lastReportedClock) = (fingerprint, clock);
+            return new ProblemReport { Problems = { localProblems }, Hidden = { _hidden.Entries }, UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds() }.ToByteArray();
+        }
+    }
+
+    /// <summary>Schedules another attempt after a report could not be sent.</summary>
+    /// <param name="retrySoon">True to retry promptly, because the ring is only re-forming. False if older members prevent reports, which may last for days.</param>
+    public void ScheduleRetry(bool retrySoon)
+    {
+        Volatile.Write(ref _mustReport, true);
+        if (retrySoon) NotifyChanged();
+    }
+
+    /// <summary>Parses the reports that the ring thread has stored, and drops those of nodes that have left.</summary>
+    private void ParsePendingReports()
+    {
+        foreach (var node in _unparsedReports.Keys)
+        {
+            if (!_unparsedReports.TryRemove(node, out var received)) continue;
+            var reported = MemberProblemReport.Parse(node, received.Report, received.At, received.Clock);
+            foreach (var entry in reported.Hidden) _hidden.Merge(entry);
+            if (node != self) _memberReports[node] = reported;
+        }
+
+        var members = Volatile.Read(ref _members);
+        foreach (var departed in _memberReports.Keys.Where(node => members.Count > 0 && !members.Contains(node)).ToList()) _memberReports.Remove(departed);
+    }
+
+    private V1.Problem ToProto(Problem problem)
+    {
+        if (!_firstSeen.TryGetValue(problem.Id, out var since)) _firstSeen[problem.Id] = since = time.GetTimestamp();
+        var duration = problem.Duration ?? time.GetElapsedTime(since);
+        return MemberProblemReport.Sanitize(new V1.Problem
+        {
+            Id = problem.Id,
+            SinceMs = (long)duration.TotalMilliseconds,
+            Level = duration >= problem.CriticalAfter ? ProblemLevel.Critical : problem.Level,
+            About = problem.Subject,
+            Text = problem.Text,
+            Next = problem.NextStep,
+            Command = problem.Command,
+            On = problem.RunOnNode,
+            ToldBy = { self.Value },
+        });
+    }
+
+    /// <summary>Merges a reported problem into the list, so that all members show the same text for it.</summary>
+    /// <remarks>A direct observer's text wins over an inferred one. Among direct observers, the highest level wins, then the lowest node id.</remarks>
+    private static void Merge(Dictionary<string, ProblemCandidate> all, NodeId node, V1.Problem reported, TimeSpan age)
+    {
+        var problem = reported.Clone();
+        problem.SinceMs += (long)age.TotalMilliseconds;
+        problem.ToldBy.Clear();
+        problem.ToldBy.Add(node.Value);
+        if (!all.TryGetValue(problem.Id, out var known))
+        {
+            all[problem.Id] = new ProblemCandidate(problem, node, true);
+            return;
+        }
+
+        var isBetter = !known.IsFirstHand || problem.Level > known.Problem.Level || (problem.Level == known.Problem.Level && node.CompareTo(known.Node) < 0);
+        var (winner, other) = isBetter ? (problem, known.Problem) : (known.Problem, problem);
+        winner.SinceMs = Math.Max(winner.SinceMs, other.SinceMs);
+        winner.ToldBy.Add(other.ToldBy);
+        all[problem.Id] = new ProblemCandidate(winner, isBetter ? node : known.Node, true);
+    }
+
+    private readonly record struct ProblemCandidate(V1.Problem Problem, NodeId Node, bool IsFirstHand);
+}

@@ -1,7 +1,0 @@
-namespace Membership.Daemon.Reconfiguration;
-
-/// <summary>The daemon module for live reconfiguration. It reloads the files on request and applies the configuration that the members commit.</summary>
-internal sealed class ReconfigurationAbility(ReloadLoop reload, ConfigurationFollower follower) : IAbility
-{
-    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [reload.RunAsync(cancellationToken), follower.RunAsync(cancellationToken)];
-}

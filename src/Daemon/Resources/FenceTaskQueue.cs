@@ -1,0 +1,64 @@
+using System.Threading.Channels;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Ring;
+using Membership.Failover;
+using Membership.KeeperContract;
+using Membership.Links;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Queues the node's fencing tasks for the keeper and returns their results to the node.</summary>
+internal sealed class FenceTaskQueue
+{
+    /// <summary>The queue capacity. There is at most one task per node. A task that does not fit is dropped without a result, and the node continues without it.</summary>
+    private const int Capacity = 1024;
+
+    private readonly Channel<FenceTask> _queue = Channel.CreateBounded<FenceTask>(new BoundedChannelOptions(Capacity) { SingleReader = true, SingleWriter = true });
+
+    /// <summary>Queues a fencing task. Called on the ring thread.</summary>
+    /// <param name="leaseLapseCount">The lapse count of the lease under which the task is issued, or null if the task needs no lease.</param>
+    public void Enqueue(PowerOrder order, long? leaseLapseCount) => _queue.Writer.TryWrite(new FenceTask(order, LeasePage.Now + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
+
+    /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
+    public async Task RunAsync(RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)
+    {
+        List<Task> running = [];
+        try
+        {
+            await host.InvokeAsync(loop => loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(self), loop), cancellationToken);
+            for (Task next = WaitAsync(cancellationToken); ;)
+            {
+                var done = await Task.WhenAny([next, .. running]);
+                await done;
+                if (running.Remove(done)) continue;
+                while (_queue.Reader.TryRead(out var fenceTask)) running.Add(ExecuteAsync(fenceTask, host, fencingClient, current, cancellationToken));
+                next = WaitAsync(cancellationToken);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
+        {
+            // The daemon is stopping. The keeper continues the tasks that it already has while the lease is valid.
+        }
+    }
+
+    private Task<bool> WaitAsync(CancellationToken cancellationToken) => _queue.Reader.WaitToReadAsync(cancellationToken).AsTask();
+
+    private static async Task ExecuteAsync(FenceTask fenceTask, RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, CancellationToken cancellationToken)
+    {
+        var (order, deadline, leaseLapseCount) = fenceTask;
+        var report = current.Value.Find(order.Node) is { } machine
+            ? await fencingClient.ExecuteAsync(KeeperFencingClient.CreateCommand(machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with { Hurries = order.IsUrgent }, cancellationToken)
+            : new FenceDeviceResult(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
+        await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
+    }
+
+    private static PowerAction ToKeeperAction(PowerDeed action) => action switch
+    {
+        PowerDeed.Ask => PowerAction.Status,
+        PowerDeed.SwitchOff => PowerAction.Off,
+        PowerDeed.SwitchOn => PowerAction.On,
+        _ => throw new System.Diagnostics.UnreachableException($"unknown fence action: {action}"),
+    };
+
+    private sealed record FenceTask(PowerOrder Order, long Deadline, long? LeaseLapseCount);
+}

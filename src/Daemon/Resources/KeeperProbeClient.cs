@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using Membership.KeeperContract;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Runs probe commands through the local keeper and waits for their results. A probe that the keeper does not answer has an unknown result.</summary>
+/// <param name="time">The clock for timeouts.</param>
+internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
+{
+    /// <summary>The maximum number of probes that run concurrently. Further probes wait.</summary>
+    private const int ConcurrencyMax = 128;
+
+    /// <summary>Extra time allowed for the keeper's response. The keeper enforces each probe's timeout, so a longer silence means that it is frozen or gone.</summary>
+    private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _slots = new(ConcurrencyMax);
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<bool?>> _pending = [];
+    private readonly TaskCompletionSource _firstConnection = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _send;
+    private ulong _lastRequestNumber;
+
+    /// <summary>Completes when a keeper first connects and identifies itself.</summary>
+    public Task FirstConnection => _firstConnection.Task;
+
+    /// <summary>True if the most recently connected keeper is too old to support probes.</summary>
+    public bool IsUnsupported { get; private set; }
+
+    /// <summary>Called when a keeper has connected and identified itself.</summary>
+    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support probes.</param>
+    public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
+    {
+        IsUnsupported = send is null;
+        Volatile.Write(ref _send, send);
+        _firstConnection.TrySetResult();
+    }
+
+    /// <summary>Called when the connection to the keeper is lost. Pending probes complete with an unknown result.</summary>
+    public void OnDisconnected()
+    {
+        Volatile.Write(ref _send, null);
+        foreach (var pending in _pending.Values) pending.TrySetResult(null);
+    }
+
+    /// <summary>Completes the pending probe that a keeper response belongs to.</summary>
+    public void HandleResponse(KeeperEvent.ProbeResult probed)
+    {
+        if (_pending.TryGetValue(probed.Number, out var pending)) pending.TrySetResult(probed.Succeeded);
+    }
+
+    /// <summary>Runs a command and returns whether it exits with code 0 within the timeout, or null if the result is unknown.</summary>
+    public async Task<bool?> RunProbeAsync(IReadOnlyList<string> command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await _slots.WaitAsync(cancellationToken);
+        var number = Interlocked.Increment(ref _lastRequestNumber);
+        var completion = _pending[number] = new TaskCompletionSource<bool?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            // The request is registered before the connection is checked, so that losing the connection always ends the wait.
+            // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
+            if (Volatile.Read(ref _send) is not { } send) return null;
+            var sent = send(new KeeperCommand.Probe(number, command, (long)timeout.TotalMilliseconds), cancellationToken).AsTask();
+            return await sent.WaitAsync(ResponseMargin, time, cancellationToken) ? await completion.Task.WaitAsync(timeout + ResponseMargin, time, cancellationToken) : null;
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+        finally
+        {
+            _pending.TryRemove(number, out _);
+            _slots.Release();
+        }
+    }
+
+    public void Dispose() => _slots.Dispose();
+}

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using Membership.Daemon.Ring;
+using Membership.KeeperContract;
+using Microsoft.Extensions.Logging;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Hands over this node's resources when the daemon shuts down. They either keep running for the next daemon run to adopt, or stop so that other nodes can start them.</summary>
+/// <param name="node">The name of the local node.</param>
+/// <param name="host">Runs work on the ring thread.</param>
+/// <param name="feed">Writes the lease that the keeper reads.</param>
+/// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
+/// <param name="hasWitness">True if the cluster has a witness.</param>
+/// <param name="logger">Logs what happens to the resources.</param>
+internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
+{
+    /// <summary>How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish responding to its clients.</summary>
+    private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long resources keep running when it is unknown whether the daemon will restart. It is shorter, so that other nodes take over sooner.</summary>
+    private static readonly TimeSpan UncertainRestartGracePeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>The timeout for the other members to learn of the handover and write it to disk.</summary>
+    private static readonly TimeSpan AcknowledgementTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
+    private static readonly TimeSpan ReleaseMargin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Performs the handover and returns when the node may leave the cluster.</summary>
+    /// <param name="isSignal">True for SIGTERM, which may be part of a restart. False for an explicit request to leave the cluster.</param>
+    public async Task HandOverAsync(bool isSignal)
+    {
+        try
+        {
+            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepRunningAsync(gracePeriod)) return;   // otherwise the resources are stopped
+            await ReleaseAsync();
+            if (await host.QueryAsync(static ring => ring.Node is { HasReleasedResources: true, HoldsNothing: false }, CancellationToken.None)) await TryKeepRunningAsync(null);   // resources that an operator put on hold keep running
+        }
+        catch (RingStoppedException)
+        {
+            // The ring thread has stopped, so no handover is possible. The keeper stops the resources when the lease expires.
+        }
+    }
+
+    /// <summary>Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the container ends with it.</summary>
+    private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobs.QueryAsync(RunCommandAsync) switch
+    {
+        UnitJob.Restart => RestartGracePeriod,
+        // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until this node returns.
+        UnitJob.NoUnit when Environment.ProcessId != 1 && !await host.QueryAsync(static ring => ring.Node.HoldsExclusive, CancellationToken.None) => UncertainRestartGracePeriod,
+        _ => null,
+    };
+
+    private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command)
+    {
+        using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;   // null only with UseShellExecute
+        using var limit = new CancellationTokenSource(UnitJobs.CommandTimeout);
+        try
+        {
+            var output = await process.StandardOutput.ReadToEndAsync(limit.Token);
+            await process.WaitForExitAsync(limit.Token);
+            return process.ExitCode == 0 ? output : null;
+        }
+        catch (OperationCanceledException)
+        {
+            process.Kill();
+            return null;
+        }
+    }
+
+    /// <summary>Lets the keeper run the resources without a daemon for the given time, or indefinitely if it is null.</summary>
+    /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
+    private async Task<bool> TryKeepRunningAsync(TimeSpan? gracePeriod)
+    {
+        var until = gracePeriod is { } limited ? LeasePage.Now + (long)limited.TotalNanoseconds : LeasePage.Unlimited;
+        using var timeout = new CancellationTokenSource(AcknowledgementTimeout);
+        try
+        {
+            if (!await host.InvokeAsync(loop => loop.Node.KeepResources(loop.Now, gracePeriod, loop), timeout.Token)) return false;
+            while (true)
+            {
+                var revision = feed.States.LastRevision;
+                // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the handover.
+                if (await host.InvokeAsync(loop => TryExtendLease(loop, until), timeout.Token)) break;
+                await feed.States.WaitAsync(revision, timeout.Token);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+
+        if (gracePeriod is { } limit) KeeperSessionLog.ResourcesKeptRunning(logger, node, (int)limit.TotalSeconds);
+        else KeeperSessionLog.HeldResourcesKeptRunning(logger, node);
+        return true;
+    }
+
+    private bool TryExtendLease(RingLoop loop, long until)
+    {
+        if (!loop.Node.AreResourcesKept) return false;
+        feed.WriteFinalLease(until, hasWitness);
+        return true;
+    }
+
+    /// <summary>Stops the local resources, so that they start on other nodes before this node leaves.</summary>
+    private async Task ReleaseAsync()
+    {
+        using var limit = new CancellationTokenSource(stopTimeoutMax + ReleaseMargin);
+        try
+        {
+            await host.InvokeAsync(loop => loop.Node.ReleaseResources(loop.Now, loop), limit.Token);
+            await feed.WaitUntilReleasedAsync(host, limit.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            Log.ResourcesNotReleased(logger, node);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using Membership.Links;
+
+namespace Membership.Daemon.Ring;
+
+/// <content>Handles nodes whose actual route differs from the configured one, because they or this node were started with a different configuration file.</content>
+internal sealed partial class DatagramIo
+{
+    /// <summary>The maximum number of datagrams per second that may arrive on an unexpected route and fail verification. Further ones are rejected without being decrypted, which bounds the cost of a flood.</summary>
+    private const int FailedRouteChecksPerSecondMax = 200;
+
+    private readonly UnconfiguredNodes _unconfiguredNodes = new();
+    private Instant _routeCheckWindowStart;
+    private int _failedRouteChecks;
+    private (int Position, LinkId? Link, PeerRoute Way) _unverifiedSender;   // The unverified sender whose datagram is being processed. A null link means none.
+
+    /// <summary>The unconfigured nodes that recently sent handshakes. See <see cref="IRingTransport.UnconfiguredNodes"/>.</summary>
+    public IReadOnlyList<NodeId> UnconfiguredNodes => _unconfiguredNodes.GetRecent(_now);
+
+    /// <summary>Dispatches a datagram that may have arrived on a new route, and updates the sender's route if the datagram is verified. This happens when two nodes were started with different configuration files.</summary>
+    /// <param name="route">The route on which the datagram arrived.</param>
+    /// <param name="owner">The position of the node that is currently known at the source address.</param>
+    /// <param name="datagram">A single received datagram.</param>
+    /// <param name="reader">Authenticates and processes the datagram.</param>
+    private void DispatchWithRouteCheck(in PeerRoute route, int owner, ReadOnlySpan<byte> datagram, IDatagramHandler reader)
+    {
+        var hasHeader = CleartextHeader.TryRead(datagram, out var header);
+        if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryPosition(header.Sender, out var position) || position == _self)
+        {
+            if (hasHeader && header.IsHandshake) _unconfiguredNodes.Add(header.Sender, _now);
+            reader.OnDatagram(route.Socket, owner, datagram);
+            return;
+        }
+
+        var book = _addressBooks[header.Link.Index];
+        if (book.GetRoute(position) == route) reader.OnDatagram(header.Link, position, datagram);
+        else if (!IsRouteCheckAllowed()) reader.OnDatagram(route.Socket, AddressBook.NoPeer, datagram);
+        else
+        {
+            _unverifiedSender = (position, header.Link, route);
+            if (reader.TryVerifyNewRoute(header.Link, position, header.IsHandshake && !IsConfiguredAddress(position, route.Address), datagram)) book.UpdateRoute(position, route);
+            else _failedRouteChecks++;
+            _unverifiedSender = default;
+        }
+    }
+
+    private bool IsConfiguredAddress(int position, in WireAddress address)
+    {
+        foreach (var book in _addressBooks)
+        {
+            if (book.GetConfiguredRoute(position).Address.IsSameEndpoint(address)) return true;
+        }
+
+        return false;
+    }
+
+    private bool IsRouteCheckAllowed()
+    {
+        if (_now - _routeCheckWindowStart >= TimeSpan.FromSeconds(1)) (_routeCheckWindowStart, _failedRouteChecks) = (_now, 0);
+        return _failedRouteChecks < FailedRouteChecksPerSecondMax;
+    }
+
+    private void Send(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        var book = _addressBooks[link.Index];
+        if (book.HasRouteOverrides || _unverifiedSender.Link is not null) targets = SendViaOtherRoutes(link, book, targets, datagrams, segmentBytes);
+        _sockets[link.Index].Transmit(targets, datagrams, segmentBytes);
+    }
+
+    /// <summary>Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to a node's configured address, and a handshake reply goes back to the source of the request.</summary>
+    private NodeSet SendViaOtherRoutes(LinkId link, AddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        var remaining = targets;
+        foreach (var position in targets.Without(_self))
+        {
+            var route = book.GetRoute(position);
+            if (route.Socket != link)
+            {
+                _sockets[route.Socket.Index].SendTo(route.Address, datagrams, segmentBytes);
+                remaining = remaining.Without(position);
+            }
+
+            var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position ? _unverifiedSender.Way : book.GetConfiguredRoute(position);
+            if (other != route) SendHandshakes(other, datagrams, segmentBytes);
+        }
+
+        return remaining;
+    }
+
+    private void SendHandshakes(in PeerRoute route, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        for (; !datagrams.IsEmpty; datagrams = datagrams[Math.Min(segmentBytes, datagrams.Length)..])
+        {
+            var datagram = datagrams[..Math.Min(segmentBytes, datagrams.Length)];
+            if (CleartextHeader.TryRead(datagram, out var header) && header.IsHandshake) _sockets[route.Socket.Index].SendTo(route.Address, datagram, segmentBytes);
+        }
+    }
+}

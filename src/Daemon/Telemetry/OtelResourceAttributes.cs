@@ -1,0 +1,20 @@
+using Membership.Daemon.Views;
+
+namespace Membership.Daemon.Telemetry;
+
+/// <summary>The OpenTelemetry resource attributes that identify this daemon.</summary>
+internal static class OtelResourceAttributes
+{
+    /// <summary>The value of service.name, which is the same for all daemons in all clusters.</summary>
+    public const string ServiceName = "membershipd";
+
+    /// <summary>Returns the resource attributes of a daemon, always in the same order.</summary>
+    public static IReadOnlyList<KeyValuePair<string, string>> Create(DaemonIdentity identity) =>
+    [
+        new("service.name", ServiceName),
+        new("service.version", DaemonVersion.Text),
+        new("service.instance.id", $"{identity.Configuration.Value.Cluster}/{identity.Self.Name}/{ProtoViews.FormatIncarnationId(identity.Incarnation.Short)}"),
+        new("membership.cluster.name", identity.Configuration.Value.Cluster),
+        new("membership.node.name", identity.Self.Name),
+    ];
+}

@@ -1,0 +1,24 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Counting;
+using Membership.Daemon.Ring;
+using Membership.Links;
+using Microsoft.Extensions.Logging;
+
+namespace Membership.Daemon.Views;
+
+/// <summary>The dependencies that the daemon's feature modules share.</summary>
+/// <param name="Host">The interface to the ring thread.</param>
+/// <param name="Identity">The identity of this daemon.</param>
+/// <param name="QuorumHistory">The recent quorum states.</param>
+/// <param name="QuorumFormatter">Replaces node ids with node names in messages from the protocol cores.</param>
+/// <param name="Counters">The counters that are updated outside the ring thread.</param>
+/// <param name="StateDirectory">The directory in which this node persists state across restarts.</param>
+/// <param name="Logger">The daemon's logger.</param>
+internal sealed record DaemonContext(RingHost Host, DaemonIdentity Identity, QuorumHistory QuorumHistory, ProtoQuorum QuorumFormatter, DaemonCounters Counters, string StateDirectory, ILogger Logger)
+{
+    /// <summary>The id of the local node.</summary>
+    public NodeId Id => Identity.Self.Id;
+
+    /// <summary>The active cluster configuration.</summary>
+    public CurrentConfiguration Current => Identity.Configuration;
+}

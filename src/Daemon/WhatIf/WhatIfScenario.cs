@@ -1,0 +1,59 @@
+using Membership.Failover;
+using Membership.Links;
+using Proto = Membership.V1;
+
+namespace Membership.Daemon.WhatIf;
+
+/// <summary>A parsed what-if scenario, grouped by kind of event.</summary>
+/// <param name="Lost">The members that fail or are partitioned away.</param>
+/// <param name="Rejoining">The nodes that rejoin.</param>
+/// <param name="LosesWitness">True if the witness's votes are lost.</param>
+/// <param name="Operations">The operator commands, in request order.</param>
+/// <param name="Notes">Messages about effects that the simulation result would not otherwise show.</param>
+internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> Rejoining, bool LosesWitness, IReadOnlyList<Operation> Operations, IReadOnlyList<string> Notes)
+{
+    /// <summary>The configuration file that all members would use, or null to keep the active configuration.</summary>
+    public Proto.SupposedFile? File { get; private init; }
+
+    /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
+    public IReadOnlySet<NodeId> WithoutPower { get; private init; } = new SortedSet<NodeId>();
+
+    /// <summary>Builds a scenario from the events in a what-if request.</summary>
+    /// <param name="suppositions">The hypothetical events.</param>
+    /// <param name="findNode">Resolves a node id, and throws if the node does not exist.</param>
+    /// <param name="getRemainingLinks">Returns the links over which a node stays reachable when the given links fail. Throws if the node has no such link.</param>
+    /// <param name="nameOf">Returns the name of a node.</param>
+    public static WhatIfScenario Parse(IEnumerable<Proto.Supposition> suppositions, Func<uint, NodeId> findNode, Func<NodeId, IReadOnlyCollection<(NodeId Node, string Link)>, IReadOnlyList<string>> getRemainingLinks, Func<NodeId, string> nameOf)
+    {
+        SortedSet<NodeId> lost = [], rejoining = [];
+        List<Operation> operations = [];
+        List<(NodeId Node, string Link)> failedLinks = [];
+        List<string> notes = [];
+        var losesWitness = false;
+        Proto.SupposedFile? file = null;
+        foreach (var supposition in suppositions)
+        {
+            switch (supposition.WhatCase)
+            {
+                case Proto.Supposition.WhatOneofCase.Power: lost.Add(findNode(supposition.Power)); break;
+                case Proto.Supposition.WhatOneofCase.Back: rejoining.Add(findNode(supposition.Back)); break;
+                case Proto.Supposition.WhatOneofCase.Witness: losesWitness = true; break;
+                case Proto.Supposition.WhatOneofCase.File: file = supposition.File; break;
+                case Proto.Supposition.WhatOneofCase.Standby: operations.Add(new Operation.Standby(findNode(supposition.Standby.Node), supposition.Standby.Standby)); break;
+                case Proto.Supposition.WhatOneofCase.Act: operations.Add(new Operation.Act(supposition.Act.Name, (ResourceAction)supposition.Act.Action, supposition.Act.Node == 0 ? default : findNode(supposition.Act.Node))); break;
+                case Proto.Supposition.WhatOneofCase.Cable: failedLinks.Add((findNode(supposition.Cable.Node), supposition.Cable.Link)); break;
+                default: break;   // ignore event types from a newer client
+            }
+        }
+
+        SortedSet<NodeId> withoutPower = [.. lost];
+        foreach (var node in failedLinks.Select(static each => each.Node).Distinct())
+        {
+            var remainingLinks = getRemainingLinks(node, failedLinks);
+            if (remainingLinks.Count == 0) lost.Add(node);
+            notes.Add(remainingLinks.Count == 0 ? $"{nameOf(node)} has no link left and is isolated." : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
+        }
+
+        return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes) { File = file, WithoutPower = withoutPower };
+    }
+}

@@ -1,0 +1,128 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Text;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>A cache of the host's network interfaces and their addresses, built from netlink messages.</summary>
+internal sealed class InterfaceTable
+{
+    private const int NewLink = 16;
+    private const int DeleteLink = 17;
+    private const int GetLink = 18;
+    private const int NewAddress = 20;
+    private const int DeleteAddress = 21;
+    private const int GetAddress = 22;
+    private const int LinkHeaderBytes = 16;
+    private const int AddressHeaderBytes = 8;
+    private const uint Carrier = 0x10000;
+    private const int MacBytes = 6;
+
+    private readonly Dictionary<int, (HostInterface Interface, bool HasCarrier)> _interfaces = [];
+    private readonly Dictionary<IPAddress, List<(int Interface, int PrefixLength)>> _addresses = [];
+
+    /// <summary>Whether the table was initialized from a full dump. If not, it contains only the changes received so far.</summary>
+    public bool IsLoaded { get; private init; }
+
+    /// <summary>Loads all current interfaces and addresses from the kernel.</summary>
+    public static InterfaceTable Load(Netlink kernel)
+    {
+        var table = new InterfaceTable { IsLoaded = true };
+        // An interrupted dump is acceptable: changes made during it also arrive as notifications.
+        foreach (var (requestType, header) in new[] { (GetLink, LinkHeaderBytes), (GetAddress, AddressHeaderBytes) })
+        {
+            if (kernel.Exchange(table.Read, Netlink.Message(requestType, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Posix.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Posix.Describe(errno)}");
+        }
+
+        return table;
+    }
+
+    public HostInterface? Find(string name) => _interfaces.Values.FirstOrDefault(each => each.Interface.Name == name).Interface;
+
+    public HostInterface? FindOwner(IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known) ? known.Interface : null;
+
+    public bool HasCarrier(int nic) => _interfaces.TryGetValue(nic, out var known) && known.HasCarrier;
+
+    public bool HasAddress(int nic, IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Exists(owner => owner.Interface == nic);
+
+    public bool IsLocalMac(ReadOnlySpan<byte> mac)
+    {
+        foreach (var (nic, _) in _interfaces.Values)
+        {
+            if (nic.Mac.AsSpan().SequenceEqual(mac)) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the prefix length of the interface's subnet that contains the address, or null if none does.</summary>
+    public int? FindPrefixLength(int nic, IPAddress address)
+    {
+        // If the address is already configured (by a previous keeper), use its own prefix length.
+        if (_addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Find(owner => owner.Interface == nic) is { PrefixLength: > 0 } own) return own.PrefixLength;
+        return _addresses.Where(each => each.Key.AddressFamily == address.AddressFamily)
+            .SelectMany(each => each.Value.Where(owner => owner.Interface == nic && GetSubnet(each.Key, owner.PrefixLength).Contains(address)))
+            .Max(static owner => (int?)owner.PrefixLength);
+    }
+
+    /// <summary>Applies all netlink messages in one datagram.</summary>
+    public void Read(ReadOnlyMemory<byte> messages)
+    {
+        foreach (var (type, _, _, body) in Netlink.Messages(messages)) Read(type, body);
+    }
+
+    private void Read(int type, ReadOnlyMemory<byte> body)
+    {
+        if (type is NewLink or DeleteLink) ReadLink(type, body);
+        else if (type is NewAddress or DeleteAddress) ReadAddress(type, body);
+    }
+
+    private void ReadLink(int type, ReadOnlyMemory<byte> body)
+    {
+        if (body.Span[0] != 0) return;   // Ignore bridge port notifications: the port still exists as an interface.
+        var index = BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]);
+        if (type == DeleteLink)
+        {
+            _interfaces.Remove(index);
+            foreach (var address in _addresses.Keys.ToList()) RemoveOwners(address, owner => owner.Interface == index);
+            return;
+        }
+
+        var (name, mac) = ("", Array.Empty<byte>());
+        foreach (var (attribute, value) in Netlink.Attributes(body[LinkHeaderBytes..]))
+        {
+            if (attribute == 1 && value.Length == MacBytes) mac = value.ToArray();
+            else if (attribute == 3) name = Encoding.UTF8.GetString(value.Span).TrimEnd('\0');
+        }
+
+        _interfaces[index] = (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & Carrier) != 0);
+    }
+
+    private void ReadAddress(int type, ReadOnlyMemory<byte> body)
+    {
+        var attributes = Netlink.Attributes(body[AddressHeaderBytes..]).ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
+        // On a point-to-point link, IFA_LOCAL (2) is the local address and IFA_ADDRESS (1) is the peer's.
+        if ((attributes[2].Any() ? attributes[2] : attributes[1]).FirstOrDefault() is not { Length: > 0 } bytes) return;
+        var address = new IPAddress(bytes.Span);
+        var owner = (Interface: BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]), PrefixLength: (int)body.Span[1]);
+        RemoveOwners(address, each => each == owner);
+        if (type == DeleteAddress) return;
+        if (_addresses.TryGetValue(address, out var owners)) owners.Add(owner);
+        else _addresses[address] = [owner];
+    }
+
+    private void RemoveOwners(IPAddress address, Predicate<(int Interface, int PrefixLength)> condition)
+    {
+        if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0) _addresses.Remove(address);
+    }
+
+    /// <summary>Strips the IPv6 scope ID, because the same address may appear with or without one.</summary>
+    private static IPAddress WithoutScope(IPAddress address) => new(address.GetAddressBytes());
+
+    private static IPNetwork GetSubnet(IPAddress address, int prefixLength)
+    {
+        var bytes = address.GetAddressBytes();
+        for (var bit = prefixLength; bit < bytes.Length * 8; bit++) bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
+        return new IPNetwork(new IPAddress(bytes), prefixLength);
+    }
+}

@@ -1,0 +1,99 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading.Channels;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>Sends ARP or neighbour discovery probes and announcements for one address, and collects conflicting claims from other hosts. Claims are collected from construction onwards.</summary>
+internal sealed class NeighbourChannel : IDisposable
+{
+    /// <summary>The maximum number of queued claims. On overflow the oldest is dropped.</summary>
+    private const int ClaimsMax = 8;
+
+    private readonly SegmentListenerPool _segments;
+    private readonly SegmentListener _segment;
+    private readonly byte[] _address;
+    private readonly NeighbourMessages _messages;
+    private readonly Channel<string> _claims = Channel.CreateBounded<string>(new BoundedChannelOptions(ClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
+
+    /// <param name="segments">The keeper's shared listeners, one per interface and address family.</param>
+    /// <param name="nic">The interface, which must have a MAC address.</param>
+    /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
+    public NeighbourChannel(SegmentListenerPool segments, HostInterface nic, IPAddress address)
+    {
+        (_segments, Interface, SegmentKey) = (segments, nic, (nic.Index, address.AddressFamily));
+        (_address, _messages) = (address.GetAddressBytes(), new NeighbourMessages(nic.Mac, address));
+        _segment = segments.Subscribe(this);
+    }
+
+    public HostInterface Interface { get; }
+
+    /// <summary>Whether IPv6 forwarding is enabled on the interface. Advertising a false value makes neighbours remove this host from their router lists.</summary>
+    private bool IsRouter
+    {
+        get
+        {
+            try
+            {
+                return File.ReadAllText($"/proc/sys/net/ipv6/conf/{Interface.Name}/forwarding").Trim() != "0";
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return false;   // The interface is being removed.
+            }
+        }
+    }
+
+    /// <summary>The interface index and address family on which this instance listens.</summary>
+    public (int InterfaceIndex, AddressFamily Family) SegmentKey { get; }
+
+    /// <summary>The last four bytes of the address, which the kernel's socket filter matches.</summary>
+    public uint FilterValue => BinaryPrimitives.ReadUInt32BigEndian(_address.AsSpan(^sizeof(uint)));
+
+    public bool MatchesAddress(ReadOnlySpan<byte> address) => address.SequenceEqual(_address);
+
+    /// <summary>Sends a probe to all hosts on the link, asking which one has the address.</summary>
+    public void SendProbe() => _segment.SendFrame(_messages.BuildProbe());
+
+    /// <summary>Probes whether one host still has the address. The host is identified by a MAC address from <see cref="NextClaimantAsync"/>.</summary>
+    public void SendProbe(string claimant) => _segment.SendFrame(_messages.BuildProbe(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
+
+    /// <summary>Announces that this host has the address, by gratuitous ARP or an unsolicited neighbour advertisement.</summary>
+    public void Announce()
+    {
+        if (SegmentKey.Family is AddressFamily.InterNetwork) _segment.SendFrame(_messages.BuildGratuitousArp());
+        else _segment.SendPacket(_messages.BuildAdvertisement(IsRouter), NeighbourMessages.AllNodes);
+    }
+
+    /// <summary>Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
+    public string? TakeClaimant()
+    {
+        _segment.DispatchPending();
+        string? last = null;
+        while (_claims.Reader.TryRead(out var claimant)) last = claimant;
+        return last;
+    }
+
+    /// <summary>Waits until another host claims the address, and returns its MAC address.</summary>
+    /// <exception cref="ResourceException">The listening socket has failed.</exception>
+    public async Task<string> NextClaimantAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await _claims.Reader.WaitToReadAsync(cancellationToken);   // Throws the exception that the channel was completed with.
+            if (TakeClaimant() is { } claimant) return claimant;
+        }
+    }
+
+    /// <summary>Records that another host claims the address.</summary>
+    /// <param name="mac">The MAC address of the claiming host.</param>
+    public void RecordClaim(ReadOnlySpan<byte> mac) =>
+        _claims.Writer.TryWrite(string.Join(':', Convert.ToHexStringLower(mac).Chunk(2).Select(static pair => new string(pair))));
+
+    /// <summary>Fails current and future waits for claims, because the listening socket has failed.</summary>
+    public void Fail(ResourceException reason) => _claims.Writer.TryComplete(reason);
+
+    public void Dispose() => _segments.Unsubscribe(this);
+}

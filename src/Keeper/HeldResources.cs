@@ -1,0 +1,316 @@
+using System.Collections.Immutable;
+using System.Threading.Channels;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.Keeper.Watchdog;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper;
+
+/// <summary>The set of resources that this keeper holds. Executes the commands of the active daemon (the last to send hello), reports state changes to it, and persists the state for the next keeper.</summary>
+/// <remarks>Thread-safe. <see cref="ForceStopAll"/> does not take the lock, because the lock is held during disk writes, which can be slow.</remarks>
+internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease, ResourceFactory types, UnmanagedResourceScanner scanner, WatchdogController watchdog, KeeperLog log)
+{
+    private const string CgroupPrefix = "membership-";
+    private const int NameLengthMax = 64;
+    internal static readonly long StopTimeoutMsMax = (long)TimeSpan.FromDays(1).TotalMilliseconds;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The final state of the last hold of each resource that is not currently held, by resource name.</summary>
+    private readonly Dictionary<string, HeldResourceStatus> _ended = [];
+
+    /// <summary>The ID of the most recent hold of each known resource, by resource name.</summary>
+    private readonly Dictionary<string, ulong> _latestHolds = [];
+
+    private ImmutableArray<ResourceSupervisor> _held = [];   // Immutable, so it can be read without the lock.
+    private volatile bool _isAdopting = true;   // True until the previous keeper's resources are in _held.
+    private ChannelWriter<KeeperEvent>? _daemon;
+    private bool _daemonSentVersion;   // The daemon sent a version, so it understands events added after the first release.
+    private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
+
+    /// <summary>Whether every resource has stopped completely.</summary>
+    public bool IsEmpty => _held.IsEmpty;
+
+    /// <summary>Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.</summary>
+    /// <exception cref="StartException">The previous keeper held a resource that this version does not support.</exception>
+    public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
+    {
+        ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
+        var adopted = records.Select(CreateAdoptedSupervisor).ToList();
+        await types.AdoptAsync(records);
+        lock (_gate)
+        {
+            foreach (var record in records) _latestHolds[record.Name] = record.Hold;
+            foreach (var supervisor in adopted) Add(supervisor).Begin(Task.CompletedTask, isAdopted: true);
+            _isAdopting = false;
+        }
+
+        foreach (var supervisor in _held.Where(supervisor => supervisor.Record.State is HeldState.Stopping)) supervisor.Stop("stopped on request");
+        if (lease.StopAllIfExpired(ForceStopAll)) await Task.WhenAll(_held.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.Stuck)));
+    }
+
+    /// <summary>Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.</summary>
+    /// <param name="from">The sender's event channel, which receives the responses and all later events.</param>
+    public void HandleCommand(KeeperCommand command, ChannelWriter<KeeperEvent> from)
+    {
+        lock (_gate)
+        {
+            if (command is KeeperCommand.Hello hello) HandleHello(hello, from);
+            else if (from != _daemon) from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
+            else if (command is KeeperCommand.Start start) Start(start);
+            else if (command is KeeperCommand.Stop stop) Stop(stop);
+            else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
+            else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax) _scanTargets.Add(seek);
+            else if (command is KeeperCommand.Scan look) StartScan(look.Number);
+            else if (command is KeeperCommand.Announce) Announce();
+            else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand) watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
+        }
+    }
+
+    /// <summary>Returns whether a connection belongs to the active daemon, the last one to send hello.</summary>
+    public bool IsActiveDaemon(ChannelWriter<KeeperEvent> from)
+    {
+        lock (_gate) return from == _daemon;
+    }
+
+    /// <summary>Begins a permanent shutdown: asks the daemon to stop the held resources in dependency order, so that they start on other nodes. Completes when nothing remains to be stopped, which lease expiry also achieves.</summary>
+    public Task HandOverAsync()
+    {
+        lock (_gate)
+        {
+            _handoverDone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (_daemonSentVersion) SendEvent(new KeeperEvent.Leaving());
+            var willBeStopped = _daemon is null ? !lease.IsUnlimited : _daemonSentVersion;   // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
+            if (IsEmpty || !willBeStopped) _handoverDone.SetResult();
+            return _handoverDone.Task;
+        }
+    }
+
+    /// <summary>Forces all resources to stop immediately because the lease has expired.</summary>
+    public void ForceStopAll()
+    {
+        foreach (var supervisor in _held) supervisor.ForceStop();
+    }
+
+    private void HandleHello(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> daemon)
+    {
+        if (daemon != _daemon) _daemon?.TryComplete();
+        (_daemon, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
+        log.WriteLine($"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _held.Select(supervisor => supervisor.Record.Name)))}");
+        var held = _held.Select(supervisor => new HeldResourceStatus(supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.Reason, supervisor.LeaseEnded, GetCurrentRecord(supervisor).Exclusive));
+        SendEvent(new KeeperEvent.Inventory([.. held, .. _ended.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
+        foreach (var supervisor in _held) ReportProblem(supervisor);
+        if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
+    }
+
+    private void Start(KeeperCommand.Start start)
+    {
+        if (_held.FirstOrDefault(supervisor => supervisor.Record.Hold == start.Hold) is { } same)
+        {
+            UpdateExclusive(same, start.Exclusive);
+            if (same.Problem is not null) ReportProblem(same);
+            else if (same.Record.State is HeldState.Running) SendEvent(new KeeperEvent.Running(start.Name, start.Hold));
+            return;
+        }
+
+        if (_ended.GetValueOrDefault(start.Name) is { } ended && ended.Hold == start.Hold)
+        {
+            SendStopped(ended);
+            return;
+        }
+
+        if (!IsValidName(start.Name))
+        {
+            SendEvent(new KeeperEvent.Stopped(start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.'", Failed: true, LeaseEnded: false));
+            return;
+        }
+
+        _latestHolds[start.Name] = start.Hold;
+        var older = _held.Where(supervisor => supervisor.Record.Name == start.Name).ToList();
+        foreach (var supervisor in older) supervisor.Stop("was replaced by a newer start");
+        // Handle any lease expiry first: resources from the expired lease must stop, and the new hold must not be stopped with them.
+        lease.StopAllIfExpired(ForceStopAll);
+        if (ValidateStart(start) is { } error)
+        {
+            RejectStart(start, error, leaseEnded: false);
+            return;
+        }
+
+        if (lease.IsExpired || (start.Breaks is { } breaks && breaks != lease.HandledExpiries))
+        {
+            RejectStart(start, "was not started because this node's lease has expired", leaseEnded: true);
+            return;
+        }
+
+        StartHold(start, older);
+    }
+
+    /// <summary>Persists and starts a new hold after its start command has passed validation.</summary>
+    /// <param name="start">The daemon's start command.</param>
+    /// <param name="older">Earlier holds of the same resource, which must stop first.</param>
+    private void StartHold(KeeperCommand.Start start, List<ResourceSupervisor> older)
+    {
+        var group = ControlGroup.TryCreate(CgroupPrefix, start.Hold);
+        try
+        {
+            var record = new HoldRecord(start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path, start.Exclusive);
+            var supervisor = Add(CreateSupervisor(record));
+            // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
+            if (!TrySaveState(out var reason))
+            {
+                Remove(supervisor);
+                group?.Remove();
+                CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, LeaseEnded: false), lackedPrerequisites: true, CanSaveState);
+                return;
+            }
+
+            _ended.Remove(start.Name);
+            supervisor.Begin(Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restarts.GetDelay(start.Name))]), isAdopted: false);
+            lease.Wake();
+        }
+        catch (ResourceException e)
+        {
+            group?.Remove();
+            RejectStart(start, e.Message, leaseEnded: false);
+        }
+    }
+
+    private static bool IsValidName(string name) =>
+        name.Length is > 0 and <= NameLengthMax && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.');
+
+    private string? ValidateStart(KeeperCommand.Start start)
+    {
+        if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax) return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
+        return _held.Length >= KeeperDirectory.ResourcesMax ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources" : null;
+    }
+
+    private void RejectStart(KeeperCommand.Start start, string reason, bool leaseEnded) =>
+        CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, leaseEnded), lackedPrerequisites: false, static () => true);
+
+    private void Stop(KeeperCommand.Stop stop)
+    {
+        var held = _held.FirstOrDefault(supervisor => supervisor.Record.Hold == stop.Hold);
+        if (held is not null) held.Stop("stopped on request", stop.StopTimeoutMs);
+        else SendEvent(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
+    }
+
+    private void Announce()
+    {
+        foreach (var supervisor in _held) supervisor.Announce();
+    }
+
+    /// <summary>Sends the watchdog status, but only to the daemon that requested it. Another daemon may not understand the event.</summary>
+    private void SendWatchdogStatus(KeeperEvent.WatchdogStatus status, ChannelWriter<KeeperEvent> requester)
+    {
+        lock (_gate)
+        {
+            if (requester == _daemon) SendEvent(status);
+        }
+    }
+
+    private void OnStateChanged(ResourceSupervisor supervisor)
+    {
+        lock (_gate)
+        {
+            var (record, reason) = (supervisor.Record, supervisor.Reason);
+            if (!supervisor.IsHeld) Remove(supervisor);
+            if (!TrySaveState(out var failure)) log.WriteLine(failure);
+            if (supervisor.Problem is not null) ReportProblem(supervisor);
+            else if (record.State is HeldState.Running)
+            {
+                log.WriteLine($"{record.Name}: is running");
+                SendEvent(new KeeperEvent.Running(record.Name, record.Hold));
+            }
+            else if (!supervisor.IsHeld) CompleteHold(new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.LeaseEnded), supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
+            if (IsEmpty) _handoverDone?.TrySetResult();
+        }
+    }
+
+    private void ReportProblem(ResourceSupervisor supervisor)
+    {
+        if (supervisor.Problem is not var (kind, reason)) return;
+        log.WriteLine($"{supervisor.Record.Name}: {reason}");
+        if (_daemonSentVersion) SendEvent(new KeeperEvent.Troubled(supervisor.Record.Name, supervisor.Record.Hold, kind, reason));
+    }
+
+    private void CompleteHold(HeldResourceStatus ended, bool lackedPrerequisites, Func<bool> hasPrerequisites)
+    {
+        log.WriteLine($"{ended.Name}: {ended.Reason}");
+        SendStopped(ended);
+        if (_latestHolds[ended.Name] != ended.Hold) return;
+        if (_ended.Count >= KeeperDirectory.ResourcesMax) Forget(_ended.Keys.First());
+        _latestHolds[ended.Name] = ended.Hold;
+        _ended[ended.Name] = ended;
+        if (ended.State is HeldState.Failed) RecordFailure(ended, lackedPrerequisites, hasPrerequisites);
+    }
+
+    private void Forget(string name)
+    {
+        _ended.Remove(name);
+        _latestHolds.Remove(name);
+        _restarts.Reset(name);
+    }
+
+    private void SendStopped(HeldResourceStatus ended) =>
+        SendEvent(new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State is HeldState.Failed, ended.LeaseEnded));
+
+    /// <summary>Queues an event for the daemon. If the queue is full, the connection is closed; after reconnecting, the daemon gets the current state in <see cref="KeeperEvent.Inventory"/>.</summary>
+    private void SendEvent(KeeperEvent keeperEvent)
+    {
+        if (_daemon is null || _daemon.TryWrite(keeperEvent)) return;
+        _daemon.TryComplete();
+        _daemon = null;
+    }
+
+    private ResourceSupervisor CreateAdoptedSupervisor(HoldRecord record)
+    {
+        try
+        {
+            return CreateSupervisor(record);
+        }
+        catch (ResourceException e)
+        {
+            throw new StartException(ExitCode.BadState, $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
+        }
+    }
+
+    private ResourceSupervisor CreateSupervisor(HoldRecord record)
+    {
+        var resource = types.Create(record);
+        resource.OnAddressConflict(ReportAddressConflicts);
+        return new ResourceSupervisor(record, lease.HandledExpiries, resource, OnStateChanged);
+    }
+
+    private ResourceSupervisor Add(ResourceSupervisor supervisor)
+    {
+        ImmutableInterlocked.Update(ref _held, held => held.Add(supervisor));
+        return supervisor;
+    }
+
+    private void Remove(ResourceSupervisor supervisor)
+    {
+        ImmutableInterlocked.Update(ref _held, held => held.Remove(supervisor));
+        _exclusiveOverrides = _exclusiveOverrides.Remove(supervisor.Record.Hold);
+    }
+
+    private bool CanSaveState()
+    {
+        lock (_gate) return TrySaveState(out _);
+    }
+
+    private bool TrySaveState(out string failure)
+    {
+        failure = "";
+        try
+        {
+            HoldFile.Create([.. _held.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))], lease.HandledExpiries).Write(stateFile);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            failure = $"cannot write the keeper's state file {stateFile}: {e.Message}";
+            return false;
+        }
+    }
+}

@@ -1,0 +1,73 @@
+namespace Membership.Keeper.Processes;
+
+/// <summary>Spawns child processes and reaps every child that exits, including orphans reparented to the keeper.</summary>
+internal sealed class ChildProcesses
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, TaskCompletionSource<ExitStatus>> _started = [];
+    private readonly WakeSignal _childStarted = new();
+    private readonly FileSystemProber _fileSystemProber = new();
+
+    public ChildProcesses() => new Thread(RunReaper) { IsBackground = true, Name = "children" }.Start();
+
+    /// <summary>Starts a child process.</summary>
+    /// <returns>The process, and a task that completes with its exit status.</returns>
+    /// <exception cref="ResourceException">The program cannot be executed.</exception>
+    public (ProcessKey Process, Task<ExitStatus> Ended) Start(SpawnRequest program)
+    {
+        var exited = new TaskCompletionSource<ExitStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
+        ProcessKey key;
+        // Spawning blocks until the child calls exec, and no child is reaped meanwhile. So a hung file system must not be touched here.
+        if (!_fileSystemProber.IsResponsive(program.Directory, program.Command[0])) program = program.Wrapped;
+        lock (_gate)
+        {
+            // The lock prevents the child from being reaped before it is registered, so it is always visible in /proc.
+            var errno = 0;
+            var process = program.Group is { } group ? group.RunInside(() => program.Spawn(out errno)) : program.Spawn(out errno);
+            if (process == 0) throw new ResourceException($"cannot start {program.Command[0]}: {DescribeSpawnError(program, errno)}");
+            key = ProcessEntry.Read(process)?.Key ?? new ProcessKey(process, 0);
+            _started.Add(process, exited);
+        }
+
+        _childStarted.Set();
+        return (key, exited.Task);
+    }
+
+    private static string DescribeSpawnError(SpawnRequest program, int errno) =>
+        errno == Posix.Enoent && !Directory.Exists(program.Directory) ? $"directory {program.Directory} not found" : Posix.Describe(errno);
+
+    private void RunReaper()
+    {
+        while (true)
+        {
+            var process = Posix.WaitForAnyChild();
+            if (process == 0)
+            {
+                _childStarted.Wait();
+                continue;
+            }
+
+            TaskCompletionSource<ExitStatus>? exited;
+            int status;
+            lock (_gate)
+            {
+                status = Posix.Reap(process);
+                _started.Remove(process, out exited);
+            }
+
+            exited?.SetResult(new ExitStatus(status));
+        }
+    }
+}
+
+/// <summary>A <c>waitpid</c> status. The low seven bits hold the terminating signal; if they are zero, the next byte holds the exit code.</summary>
+internal readonly record struct ExitStatus(int Status)
+{
+    public bool IsSuccess => Status == 0;
+
+    /// <summary>The exit code, or null if a signal killed the process.</summary>
+    public int? ExitCode => (Status & 0x7F) == 0 ? (Status >> 8) & 0xFF : null;
+
+    /// <summary>Formats the status as a predicate, for example <c>exited with code 1</c>.</summary>
+    public override string ToString() => ExitCode is { } code ? $"exited with code {code}" : $"was killed by signal {Status & 0x7F}";
+}

@@ -1,0 +1,66 @@
+using System.Text;
+
+namespace Membership.Keeper.Processes;
+
+/// <summary>Runs short-lived commands one at a time and captures their output. It uses a named pipe, so that a full disk cannot affect the output.</summary>
+internal sealed class CommandOutputPipe : IDisposable
+{
+    /// <summary>The maximum captured output in bytes. If a command prints more, only the end is kept.</summary>
+    private const int OutputBytesMax = 1 << 20;
+
+    private const int ChunkBytes = 64 * 1024;
+
+    private readonly int _pipe;
+    private readonly List<byte> _output = [];
+
+    /// <summary>Opens the named pipe, creating it if necessary.</summary>
+    /// <exception cref="ResourceException">The pipe cannot be created.</exception>
+    public CommandOutputPipe(string path) => (Path, _pipe) = (path, NamedPipe.Open(path));
+
+    /// <summary>The path at which commands open the pipe.</summary>
+    public string Path { get; }
+
+    /// <summary>Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or cancellation.</summary>
+    /// <param name="started">Called with the new process as soon as it has started.</param>
+    /// <exception cref="ResourceException">The command cannot be executed.</exception>
+    public async Task<(ExitStatus? How, string Text)> RunAsync(ChildProcesses children, SpawnRequest program, TimeSpan timeout, Action<ProcessKey>? started = null, CancellationToken cancellationToken = default)
+    {
+        _ = Drain();   // Discard output left by an earlier command that hung and was killed.
+        _output.Clear();
+        var (process, exited) = children.Start(program with { Output = Path });
+        started?.Invoke(process);
+        ExitStatus? exitStatus = null;
+        try
+        {
+            exitStatus = await PipeDrainer.WaitAsync(exited, Drain, timeout, cancellationToken);
+        }
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
+        {
+            _ = Posix.Kill(-process.Id, Posix.SignalKill);
+        }
+
+        _ = Drain();
+        return (exitStatus, Encoding.UTF8.GetString([.. _output]));
+    }
+
+    public void Dispose()
+    {
+        _ = Posix.Close(_pipe);
+        File.Delete(Path);
+    }
+
+    /// <summary>Reads the output that is waiting in the pipe and returns the number of bytes read.</summary>
+    private unsafe int Drain()
+    {
+        var chunk = stackalloc byte[ChunkBytes];
+        var total = 0;
+        while (total < OutputBytesMax && (int)Posix.Read(_pipe, chunk, ChunkBytes) is > 0 and var read)
+        {
+            _output.AddRange(new ReadOnlySpan<byte>(chunk, read));
+            if (_output.Count > OutputBytesMax) _output.RemoveRange(0, _output.Count - (OutputBytesMax / 2));
+            total += read;
+        }
+
+        return total;
+    }
+}

@@ -1,0 +1,20 @@
+namespace Membership.Keeper.Processes;
+
+/// <summary>Drains a pipe while waiting for a process. Otherwise the process would block on a full pipe and be mistaken for hung.</summary>
+internal static class PipeDrainer
+{
+    /// <summary>If one read returns at least this many bytes, the pipe was full or soon will be, so it is polled faster.</summary>
+    private const int BusyThresholdBytes = 32 * 1024;
+
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>Waits for a process to exit like <see cref="Task{T}.WaitAsync(TimeSpan, CancellationToken)"/>, draining its output meanwhile.</summary>
+    /// <param name="drain">Reads the available output and returns the number of bytes read.</param>
+    public static async Task<ExitStatus> WaitAsync(Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var waiting = exited.WaitAsync(timeout, cancellationToken);
+        for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, CancellationToken.None)) != waiting;) interval = drain() >= BusyThresholdBytes ? BusyInterval : IdleInterval;
+        return await waiting;
+    }
+}

@@ -1,0 +1,187 @@
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper;
+
+/// <summary>Describes why a resource is being stopped and how long the stop may take.</summary>
+/// <param name="Reason">The explanation shown to the operator.</param>
+/// <param name="Failed">True if the stop was not requested.</param>
+/// <param name="Timeout">The time allowed for a graceful stop before the resource is killed.</param>
+internal sealed record StopCause(string Reason, bool Failed, bool LeaseEnded, TimeSpan Timeout);
+
+/// <summary>Supervises one hold (one run of a resource): starts the resource, monitors it, and stops it until nothing of it remains.</summary>
+internal sealed partial class ResourceSupervisor
+{
+    /// <summary>The stop timeout for the leftover processes of a resource that exited on its own.</summary>
+    private static readonly TimeSpan LeftoverStopTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.</summary>
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PrerequisiteCheckTimeout = TimeSpan.FromMilliseconds(200);
+
+    private readonly IResource _resource;
+    private readonly Action<ResourceSupervisor> _changed;
+    private readonly TaskCompletionSource<StopCause> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
+    /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
+    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) => (Record, LeaseExpiryCount, _resource, _changed) = (record, leaseExpiryCount, resource, changed);
+
+    /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
+    public long LeaseExpiryCount { get; }
+
+    /// <summary>The state to persist, so that a restarted keeper can adopt the resource.</summary>
+    public HoldRecord Record { get; private set; }
+
+    /// <summary>A description of the resource's current state for the operator.</summary>
+    public string Reason { get; private set; } = "is starting";
+
+    /// <summary>Whether the resource was stopped because the lease expired.</summary>
+    public bool LeaseEnded { get; private set; }
+
+    /// <summary>Whether the node meets the resource's prerequisites, as far as that can be checked without starting it. May block on disk I/O.</summary>
+    public bool HasPrerequisites => _resource.HasPrerequisites;
+
+    /// <summary>Whether a prerequisite was missing on this node when the resource failed.</summary>
+    public bool LackedPrerequisites { get; private set; }
+
+    /// <summary>A warning that another host claims the running resource's address, or null if there is no conflict.</summary>
+    public ScanWarning? ConflictWarning => _resource.AddressConflict is { } conflict ? new ScanWarning(Record.Name, "claimed", conflict, "") : null;
+
+    /// <summary>Whether any part of the resource may still be active on this node.</summary>
+    public bool IsHeld => Record.State is not (HeldState.Stopped or HeldState.Failed);
+
+    /// <summary>Completes when the resource has stopped completely.</summary>
+    public Task Completion { get; private set; } = Task.CompletedTask;
+
+    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(Record.StopTimeoutMs);
+
+    /// <summary>Requests a stop. If several stops are requested, the first reason is kept.</summary>
+    /// <param name="reason">The explanation shown to the operator.</param>
+    /// <param name="timeoutMs">The stop timeout in milliseconds, or null to use the one from the start command.</param>
+    public void Stop(string reason, long? timeoutMs = null) =>
+        _stopRequested.TrySetResult(new StopCause(reason, Failed: false, LeaseEnded: false, timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
+
+    /// <summary>Forces the resource to stop immediately, in any state, because the lease has expired.</summary>
+    public void ForceStop()
+    {
+        _stopRequested.TrySetResult(new StopCause("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
+        _resource.ForceStop();
+    }
+
+    /// <summary>Announces the resource's address on the network again, unless a stop has been requested.</summary>
+    public void Announce()
+    {
+        if (!_stopRequested.Task.IsCompleted) _resource.Announce();
+    }
+
+    /// <summary>Starts supervising the resource in the background and returns immediately.</summary>
+    /// <param name="predecessors">Completes when all earlier holds of the same resource have stopped.</param>
+    /// <param name="isAdopted">True if a previous keeper process started the resource.</param>
+    public void Begin(Task predecessors, bool isAdopted)
+    {
+        Completion = Task.Run(() => SuperviseAsync(predecessors, isAdopted));
+        Completion.StopOnFailure($"supervising {Record.Name}");   // Fatal: nothing else would stop the resource or report its stop.
+    }
+
+    private async Task SuperviseAsync(Task predecessors, bool isAdopted)
+    {
+        await Task.WhenAny(predecessors, _stopRequested.Task);
+        var cause = _stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted);
+        SetState(HeldState.Stopping, cause.Reason);
+        await StopAsync(cause);
+        LeaseEnded = cause.LeaseEnded;
+        LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
+        SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason);
+        if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync();
+    }
+
+    /// <summary>Returns true if a prerequisite of the resource is missing. A disk that hangs counts as missing.</summary>
+    private async Task<bool> IsPrerequisiteMissingAsync()
+    {
+        var check = Task.Run(() => _resource.HasPrerequisites);
+        check.LogOnFailure($"checking the prerequisites of {Record.Name}");
+        await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout));
+        return !check.IsCompletedSuccessfully || !await check;
+    }
+
+    /// <summary>Stops the resource, retrying until that succeeds. The keeper must never report a stop that it has not confirmed.</summary>
+    private async Task StopAsync(StopCause cause)
+    {
+        while (true)
+        {
+            try
+            {
+                var stopping = _resource.StopAsync(cause.Timeout);
+                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ReportDelay)) != stopping && Problem is null) ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
+                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckAfter)) != stopping) ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
+                await stopping;
+                return;
+            }
+            catch (Exception e)
+            {
+                Reason = $"{cause.Reason}; the stop failed and is being retried: {e.Message}";
+                ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
+                await Task.Delay(StopRetryInterval);
+            }
+        }
+    }
+
+    private async Task<StopCause> RunAsync(bool isAdopted)
+    {
+        using var cancellation = new CancellationTokenSource();
+        var work = StartAndMonitorAsync(isAdopted, cancellation.Token);
+        var first = await Task.WhenAny(_stopRequested.Task, _resource.Ended, work);
+        await cancellation.CancelAsync();
+        var failure = await work;
+        if (_stopRequested.Task.IsCompleted) return await _stopRequested.Task;
+        return first == _resource.Ended
+            ? new StopCause(await _resource.Ended, Failed: true, LeaseEnded: false, LeftoverStopTimeout)
+            : new StopCause(failure, Failed: true, LeaseEnded: false, StopTimeout);
+    }
+
+    /// <summary>Starts or adopts the resource and runs its health checks until it fails. Returns the reason for the failure.</summary>
+    private async Task<string> StartAndMonitorAsync(bool isAdopted, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (isAdopted) _resource.Adopt(Record.Trace);
+            else await _resource.StartAsync(cancellationToken);
+            Record = Record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
+            if (Record.State is HeldState.Starting && _resource.CheckInterval is not null)
+            {
+                SetState(HeldState.Starting, "was started; waiting for its first successful health check");
+                if (await WaitUntilHealthyAsync(cancellationToken) is { } startFailure) return startFailure;
+            }
+
+            SetState(HeldState.Running, "is running");
+            while (true)
+            {
+                await _resource.WaitForNextCheckAsync(_resource.CheckInterval ?? Timeout.InfiniteTimeSpan, cancellationToken);
+                if (await CheckUntilConclusiveAsync(cancellationToken) is { } checkFailure) return checkFailure;
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return "was cancelled";
+        }
+        catch (ResourceException e)
+        {
+            return e.Message;
+        }
+        catch (Exception e)
+        {
+            // An unexpected exception fails only this resource. The others keep running.
+            return $"failed because of an internal error in the keeper; please report it: {e}";
+        }
+    }
+
+    private void SetState(HeldState state, string reason)
+    {
+        (Record, Reason, Problem) = (Record with { State = state }, reason, null);
+        _changed(this);
+    }
+}

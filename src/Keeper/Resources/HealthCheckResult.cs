@@ -1,0 +1,40 @@
+namespace Membership.Keeper.Resources;
+
+/// <summary>The outcome of a resource health check.</summary>
+internal enum Health
+{
+    Healthy,
+
+    /// <summary>The resource is not working. Shortly after a start it may still become healthy.</summary>
+    Unhealthy,
+
+    /// <summary>The resource has exited and will not recover by waiting.</summary>
+    Exited,
+
+    /// <summary>The resource is being started or stopped by something other than the keeper.</summary>
+    Transitioning,
+
+    /// <summary>The health check got no response.</summary>
+    NoResponse,
+}
+
+/// <summary>The result of one resource health check.</summary>
+/// <param name="Message">The explanation for the operator if the resource is not healthy.</param>
+/// <param name="IsAlive">True if the service still has processes and it is the service manager that does not respond.</param>
+internal sealed record HealthCheckResult(Health Health, string Message, bool IsAlive = false)
+{
+    public static HealthCheckResult Healthy { get; } = new(Health.Healthy, "");
+}
+
+/// <summary>Decides when unanswered status queries count as a failure. A single one never does, because systemd does not respond while it re-executes itself during an upgrade.</summary>
+internal static class NoResponsePolicy
+{
+    public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan FailAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FailAfterWhileAlive = TimeSpan.FromSeconds(30);
+
+    /// <param name="attempts">The number of consecutive unanswered queries.</param>
+    /// <param name="elapsed">The time since the first of those queries.</param>
+    /// <param name="isAlive">Whether the service still has processes. See <see cref="HealthCheckResult"/>.</param>
+    public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) => attempts > 1 && elapsed >= (isAlive ? FailAfterWhileAlive : FailAfter);
+}

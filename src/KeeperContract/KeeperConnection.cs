@@ -1,0 +1,89 @@
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+
+namespace Membership.KeeperContract;
+
+/// <summary>The daemon's end of one connection to its keeper. It does not reconnect: the caller creates a new connection and sends hello again.</summary>
+/// <remarks>Any thread may send. Only one may read.</remarks>
+public sealed class KeeperConnection : IAsyncDisposable
+{
+    private readonly NetworkStream _stream;
+    private readonly SemaphoreSlim _sending = new(1);
+
+    private KeeperConnection(Socket socket) => _stream = new NetworkStream(socket, ownsSocket: true);
+
+    /// <summary>Connects to the keeper that listens in the given directory.</summary>
+    /// <exception cref="SocketException">No keeper is listening there.</exception>
+    public static async Task<KeeperConnection> ConnectAsync(string directory, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(directory)), cancellationToken);
+            return new KeeperConnection(socket);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Sends one command. Returns false if the connection is lost, in which case <see cref="ReadAsync"/> ends too.</summary>
+    public async ValueTask<bool> SendAsync(KeeperCommand command, CancellationToken cancellationToken)
+    {
+        var line = KeeperJson.SerializeLine(command);
+        await _sending.WaitAsync(cancellationToken);
+        try
+        {
+            // The write is not cancellable, because a partial line would corrupt the next one.
+            await _stream.WriteAsync(line, CancellationToken.None);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            return false;
+        }
+        finally
+        {
+            _sending.Release();
+        }
+    }
+
+    /// <summary>Reads the keeper's events in order, until the connection is lost or <see cref="DisposeAsync"/> is called. A line that cannot be parsed, such as one from a newer keeper, is returned as <see cref="KeeperEvent.Rejected"/>.</summary>
+    public async IAsyncEnumerable<KeeperEvent> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var lines = new LineReader(_stream);
+        while (await ReadLineOrNullAsync(lines, cancellationToken) is { } line)
+        {
+            yield return KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error) ? Sanitize(keeperEvent) : new KeeperEvent.Rejected($"cannot parse a message from the keeper: {error}");
+        }
+    }
+
+    /// <summary>Sanitizes an event's reason texts. They quote program output, which an older keeper passes on unfiltered.</summary>
+    private static KeeperEvent Sanitize(KeeperEvent keeperEvent) => keeperEvent switch
+    {
+        KeeperEvent.Stopped stopped => stopped with { Reason = OneLine.Sanitize(stopped.Reason) },
+        KeeperEvent.Troubled troubled => troubled with { Reason = OneLine.Sanitize(troubled.Reason) },
+        KeeperEvent.FenceResult powered => powered with { Reason = OneLine.Sanitize(powered.Reason), Silent = powered.Silent is { } silent ? OneLine.Sanitize(silent) : null },
+        KeeperEvent.WatchdogStatus guarded => guarded with { Reason = OneLine.Sanitize(guarded.Reason) },
+        KeeperEvent.Rejected rejected => rejected with { Reason = OneLine.Sanitize(rejected.Reason) },
+        KeeperEvent.Inventory holding => holding with { Resources = [.. holding.Resources.Select(static held => held with { Reason = OneLine.Sanitize(held.Reason) })] },
+        _ => keeperEvent,
+    };
+
+    /// <summary>Closes the connection. The keeper keeps its resources running while the lease is valid.</summary>
+    public ValueTask DisposeAsync() => _stream.DisposeAsync();
+
+    private static async ValueTask<ReadOnlyMemory<byte>?> ReadLineOrNullAsync(LineReader lines, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await lines.ReadAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using System.Text.Json;
+
+namespace Membership.KeeperContract;
+
+/// <summary>Rejects messages that the JSON deserializer accepts although they violate the declared types.</summary>
+internal static class KeeperMessageValidator
+{
+    /// <summary>True when <paramref name="message"/>, which was parsed from <paramref name="line"/>, is safe to act on.</summary>
+    public static bool IsValid(object message, ReadOnlySpan<byte> line) => HasValidTokens(line) && message switch
+    {
+        KeeperCommand.Fence power => Enum.IsDefined(power.Action) && power.Levels.SelectMany(static level => level).All(IsValid),
+        KeeperEvent.Inventory holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
+        KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
+        KeeperEvent.FenceResult powered => Enum.IsDefined(powered.State),
+        _ => true,
+    };
+
+    private static bool IsValid(FenceDeviceSpec device) =>
+        device.Parameters.Values.Concat(device.SecretFiles?.Values ?? []).All(static value => value is not null);
+
+    // Checks that every string is valid Unicode and no list has a null item. Lists in a resource's settings are checked when it starts.
+    private static bool HasValidTokens(ReadOnlySpan<byte> line)
+    {
+        var reader = new Utf8JsonReader(line);
+        try
+        {
+            var isInSettings = false;
+            for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
+            {
+                if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 })
+                    isInSettings = reader.ValueTextEquals("settings"u8);
+                if (reader.TokenType == JsonTokenType.Null && previous != JsonTokenType.PropertyName && !isInSettings) return false;
+                if (reader.ValueIsEscaped) _ = reader.GetString();
+            }
+
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;   // A string contains an unpaired surrogate.
+        }
+    }
+}

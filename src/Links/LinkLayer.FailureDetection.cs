@@ -1,0 +1,203 @@
+namespace Membership.Links;
+
+/// <content>Failure detection. Silence, crash hints and suspicion messages trigger probes; unanswered probes mark a link down or a peer dead.</content>
+public sealed partial class LinkLayer
+{
+    /// <summary>The number of probes in one burst.</summary>
+    private const int BurstProbes = 5;
+
+    /// <summary>The minimum number of unanswered probes before a silent link is marked down.</summary>
+    private const int ProbesBeforeLinkDown = 3;
+
+    /// <summary>The number of unanswered probes after which the other peers are sent a suspicion message.</summary>
+    private const int ProbesBeforeSuspicion = 2;
+
+    private static readonly TimeSpan BurstInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long round-trip time.</summary>
+    private static readonly TimeSpan HintTimeout = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Datagrams that arrive this soon after a crash hint may have been sent before the crash. During this period only a probe reply clears the hint.</summary>
+    private static readonly TimeSpan InFlightGrace = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>The end of this node's last stall. Silence before this instant does not count against a peer.</summary>
+    private Instant _lastStallEnd;
+
+    /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
+    private Instant? _lastSuspicionBroadcast;
+
+    /// <summary>Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.</summary>
+    private TimeSpan ProbeThreshold(PeerLink link) => link.PeerIsNeighbour ? _heartbeatInterval * 3 / 2 : _options.NonNeighbourHeartbeat * 2;
+
+    private static Instant Later(Instant one, Instant other) => one > other ? one : other;
+
+    /// <summary>Returns the instant from which a link's silence counts: the last receive or the end of the last local stall, whichever is later.</summary>
+    private Instant LastReceiveOrStall(PeerLink link) => Later(link.LastHeard ?? _lastStallEnd, _lastStallEnd);
+
+    /// <summary>Escalates silence on a link: first probes the peer, then notifies the other peers, and finally marks the link down.</summary>
+    private void CheckSilence(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
+    {
+        if (!link.Hears) return;
+        var probeAt = LastReceiveOrStall(link) + ProbeThreshold(link);
+        if (!link.IsProbing)
+        {
+            if (now < probeAt) { ScheduleTick(probeAt); return; }
+            BeginProbes(now, peer, link, link.PeerIsNeighbour ? LastReceiveOrStall(link) : now, isBurst: true);
+        }
+        if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer)) BroadcastSuspicion(now, peer, effects);
+        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDown, link.LastProbe + BurstInterval);
+        if (link.UnansweredProbes < ProbesBeforeLinkDown) return;
+        if (now < downAt) { ScheduleTick(downAt); return; }
+        EndProbes(link);
+        link.Hears = false;
+        link.ForceHeartbeatBy(now);
+        UpdateLink(now, peer, link, PeerReason.Silent, effects);
+    }
+
+    private bool IsSilentOnAllLinks(Instant now, Peer peer)
+    {
+        foreach (var link in peer.Links)
+            if (link.Hears && now - LastReceiveOrStall(link) <= _heartbeatInterval) return false;
+        return true;
+    }
+
+    /// <summary>Starts a series of probes, or a new burst within the current series.</summary>
+    private void BeginProbes(Instant now, Peer peer, PeerLink link, Instant silentSince, bool isBurst)
+    {
+        if (peer.Session is null or { HasLeft: true }) return;
+        if (!link.IsProbing)
+        {
+            link.IsProbing = true;
+            link.UnansweredProbes = 0;
+            link.SilentSince = silentSince;
+            link.NextProbe = Later(now, link.LastProbe + BurstInterval);
+            link.BurstLeft = BurstProbes;
+        }
+        else if (isBurst && link.BurstLeft == 0)
+        {
+            link.BurstLeft = BurstProbes;
+            link.NextProbe = Later(now, link.LastProbe + BurstInterval);
+        }
+        if (silentSince < link.SilentSince) link.SilentSince = silentSince;
+        ScheduleTick(link.NextProbe);
+    }
+
+    private static void EndProbes(PeerLink link)
+    {
+        link.IsProbing = false;
+        link.UnansweredProbes = link.BurstLeft = 0;
+    }
+
+    private void SendProbeIfDue(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
+    {
+        if (now >= link.NextProbe)
+        {
+            if (link.BurstLeft == 0 && !link.Hears)
+            {
+                EndProbes(link); // a link that is already down is probed only during the burst
+                return;
+            }
+            SendReport(now, peer, link, BodyKind.Probe, echo: link.PeerTimestamp, effects);
+            link.UnansweredProbes++;
+            link.LastProbe = now;
+            if (link.BurstLeft > 0) link.BurstLeft--;
+            link.NextProbe = now + (link.BurstLeft > 0 || _heartbeatInterval / 2 < BurstInterval ? BurstInterval : _heartbeatInterval / 2);
+        }
+        ScheduleTick(link.NextProbe);
+    }
+
+    private static Instant HintDeadline(Peer peer, Instant hintAt)
+    {
+        var roundTrips = (peer.RttMax * 2) + BurstInterval;
+        return hintAt + (roundTrips > HintTimeout ? roundTrips : HintTimeout);
+    }
+
+    private void CheckHintTimeout(Instant now, Peer peer, ILinkEffects effects)
+    {
+        if (peer.HintAt is not { } hintAt) return;
+        var deadline = HintDeadline(peer, hintAt);
+        if (now < deadline) { ScheduleTick(deadline); return; }
+        peer.HintAt = null;
+        MarkAllLinksDown(now, peer, PeerReason.ProcessGone, effects);
+    }
+
+    /// <summary>Notifies the reachable peers of a suspected node, so that they all probe it at the same time.</summary>
+    private void BroadcastSuspicion(Instant now, Peer suspect, ILinkEffects effects)
+    {
+        if (suspect.IsSuspicionSent || now < suspect.SuspicionSentAt + HintTimeout) return;
+        suspect.IsSuspicionSent = true;
+        suspect.SuspicionSentAt = now;
+        var silence = TimeSpan.MaxValue;
+        foreach (var link in suspect.Links)
+        {
+            if (!link.Hears) continue;
+            var since = now - Later(link.SilentSince, LastReceiveOrStall(link));
+            if (since < silence) silence = since;
+        }
+        SendSuspicion(now, suspect.Set, _reachable.Without(_self) - suspect.Set, silence, effects);
+
+        // This node may be the isolated one. Then no peer receives the suspicion, so it must also probe the silent peers itself.
+        if (silence != TimeSpan.MaxValue) ProbeQuietPeers(now, Later(now + -silence, _lastStallEnd));
+    }
+
+    private void SendSuspicion(Instant now, NodeSet suspects, NodeSet listeners, TimeSpan silence, ILinkEffects effects)
+    {
+        var suspicion = new SuspicionBody(suspects, silence);
+        Span<byte> bits = stackalloc byte[SuspicionBody.Bytes];
+        suspicion.Write(bits);
+        Span<byte> ids = stackalloc byte[SuspicionBody.BytesWithIdsMax];
+        ids = ids[..suspicion.BytesWithIds];
+        suspicion.WriteWithIds(ids, _options.Nodes);
+        var usingNodeIds = PeersUsingNodeIds();
+        Span<ulong> perLink = stackalloc ulong[LinkId.Max];
+        perLink.Clear();
+        SplitByLink(listeners, perLink);
+        foreach (var link in _linkOrder)
+        {
+            var set = new NodeSet(perLink[link.Index]);
+            SendToSet(now, link, set & usingNodeIds, BodyKind.SuspicionWithIds, ids, effects);
+            SendToSet(now, link, set - usingNodeIds, BodyKind.Suspicion, bits, effects);
+        }
+        _hasQueuedControl = true;
+    }
+
+    private NodeSet PeersUsingNodeIds()
+    {
+        var set = NodeSet.Empty;
+        foreach (var peer in _peers)
+            if (peer.Session is { UsesNodeIds: true }) set |= peer.Set;
+        return set;
+    }
+
+    private void OnPeerSuspicion(Instant now, Peer peer, PeerLink link, BodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    {
+        if (!TryReadSuspicion(peer, kind, rest, out var body)) { Drop(DropReason.Malformed); return; }
+        RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
+        var silentSince = Later(now + -body.Silence, _lastStallEnd);
+        foreach (var position in body.Suspects & _options.Nodes.All.Without(_self).Without(peer.Position))
+            if (_peersByPosition[position] is { HearsAny: true } suspect)
+                foreach (var each in suspect.Links) BeginProbes(now, suspect, each, TimeoutStart(each, silentSince), isBurst: true);
+        ProbeQuietPeers(now, silentSince);
+    }
+
+    private bool TryReadSuspicion(Peer peer, BodyKind kind, ReadOnlySpan<byte> rest, out SuspicionBody suspicion)
+    {
+        suspicion = default;
+        var hasIds = kind == BodyKind.SuspicionWithIds;
+        if (hasIds != SessionOf(peer).UsesNodeIds) return false;
+        if (hasIds) return SuspicionBody.TryReadWithIds(rest, _options.Nodes, out suspicion);
+        if (rest.Length != SuspicionBody.Bytes) return false;
+        suspicion = SuspicionBody.Read(rest);
+        return true;
+    }
+
+    private void ProbeQuietPeers(Instant now, Instant silentSince)
+    {
+        foreach (var peer in _peers)
+            foreach (var link in peer.Links)
+                if (link.Hears && now - LastReceiveOrStall(link) > _heartbeatInterval) BeginProbes(now, peer, link, TimeoutStart(link, silentSince), isBurst: false);
+    }
+
+    /// <summary>Returns the instant from which the link_down timeout runs: the last receive for a ring neighbour, and no earlier than the first suspicion for any other peer.</summary>
+    private Instant TimeoutStart(PeerLink link, Instant noticed) => link.PeerIsNeighbour ? LastReceiveOrStall(link) : Later(LastReceiveOrStall(link), noticed);
+}

@@ -1,0 +1,93 @@
+using Membership.Links;
+
+namespace Membership.Quorum;
+
+/// <summary>A member of a view, as described by its quorum report.</summary>
+/// <param name="WaitsForAll">True if the node still waits for all: since it started, it has seen neither all nodes nor a running primary view.</param>
+/// <param name="WasQuorate">True if the node was quorate immediately before this view.</param>
+/// <param name="IsFresh">True if the node has no record of any primary view, because this is its first start or it lost its disk.</param>
+/// <param name="IsOutdated">True if the node does not support the cluster's protocol version. Its votes do not count.</param>
+public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool WasQuorate, bool IsFresh, bool IsOutdated = false)
+{
+    /// <summary>The number of the latest witness grant to a primary view that this node knows of.</summary>
+    public uint GrantNumber { get; init; }
+
+    /// <summary>The nodes that may have been in a primary view before <see cref="GrantNumber"/> without this node's knowledge.</summary>
+    public IReadOnlyList<NodeId> UnaccountedNodes { get; init; } = [];
+}
+
+/// <summary>The complete input of a quorum decision.</summary>
+/// <param name="Options">The options to use for a voting configuration that has no voter set. <see cref="QuorumOptions.Self"/> is ignored.</param>
+/// <param name="Record">The merged record of the present members.</param>
+/// <param name="Present">The members of the view, in ascending id order.</param>
+/// <param name="IsWitnessGranted">True if a present member holds the witness's grant for this view.</param>
+public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IReadOnlyList<PresentNode> Present, bool IsWitnessGranted)
+{
+    /// <summary>The members that hold the witness's grant. The witness's votes are lost with the last of them.</summary>
+    public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
+
+    /// <summary>The nodes listed in any present member's configuration file, whether or not that file is active.</summary>
+    public IReadOnlyCollection<NodeId> NodesInFiles { get; init; } = [];
+
+    /// <summary>Returns the input as it would be if the given members failed.</summary>
+    public QuorumInput Without(IReadOnlyCollection<NodeId> lost) => this with
+    {
+        Present = [.. Present.Where(node => !lost.Contains(node.Node))],
+        IsWitnessGranted = IsWitnessGranted && GrantedTo.Any(node => !lost.Contains(node)),
+        GrantedTo = [.. GrantedTo.Except(lost)],
+    };
+
+    /// <summary>Returns the input as it would be if all present members had this file and it were committed.</summary>
+    public QuorumInput WithVoterSet(VoterSet file)
+    {
+        ArgumentNullException.ThrowIfNull(file);
+        var quorumOptions = Record.Voting.VoterSet?.Options ?? Options;
+        return this with
+        {
+            Options = file.Options,
+            Record = Record with { Voting = Record.Voting.WithVoterSet(file, quorumOptions, [.. Present.Select(static node => node.Node)]), Pending = [] },
+            IsWitnessGranted = IsWitnessGranted && file.Options.WitnessName == quorumOptions.WitnessName,
+            NodesInFiles = [.. file.Options.Voters.Select(static voter => voter.Node)],
+        };
+    }
+
+    /// <summary>Serializes the input so that the decision can be replayed elsewhere.</summary>
+    /// <param name="mapText">Replaces each name and text in the output; null keeps them.</param>
+    public byte[] Encode(Func<string, string>? mapText = null)
+    {
+        var writer = new StateWriter();
+        writer.Blob(new VoterSet(MapTexts(Options, mapText), "").Bytes);
+        writer.Blob((Record with { Voting = MapTexts(Record.Voting, mapText), Pending = [.. Record.Pending.Select(voting => MapTexts(voting, mapText))] }).Encode());
+        writer.UInt16((ushort)Present.Count);
+        foreach (var node in Present)
+        {
+            writer.Node(node.Node);
+            writer.Flag(node.WaitsForAll);
+            writer.Flag(node.WasQuorate);
+            writer.Flag(node.IsFresh);
+            writer.Flag(node.IsOutdated);
+            writer.UInt32(node.GrantNumber);
+            writer.Nodes(node.UnaccountedNodes);
+        }
+
+        writer.Flag(IsWitnessGranted);
+        writer.Nodes(NodesInFiles);
+        return writer.ToArray();
+    }
+
+    /// <summary>Parses the output of <see cref="Encode"/>. Returns null if the input is malformed.</summary>
+    public static QuorumInput? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new StateReader(bytes);
+        var (options, record) = (VoterSet.Read(reader.Blob())?.Options, QuorumRecord.Decode(reader.Blob()));
+        var present = new PresentNode[reader.Count(sizeof(ushort) + 4)];
+        for (var i = 0; i < present.Length; i++) present[i] = new PresentNode(reader.Node(), reader.Flag(), reader.Flag(), reader.Flag(), reader.Flag()) { GrantNumber = reader.UInt32(), UnaccountedNodes = reader.Nodes() };
+        var (isGranted, nodesInFiles) = (reader.Flag(), reader.Nodes());
+        return reader.IsComplete && options is not null && record is not null ? new QuorumInput(options, record, present, isGranted) { NodesInFiles = nodesInFiles } : null;
+    }
+
+    private static VotingConfiguration MapTexts(VotingConfiguration voting, Func<string, string>? mapText) =>
+        mapText is null || voting.VoterSet is not { } voterSet ? voting : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.Text)) };
+
+    private static QuorumOptions MapTexts(QuorumOptions quorumOptions, Func<string, string>? mapText) => mapText is null || quorumOptions.WitnessName.Length == 0 ? quorumOptions : quorumOptions with { WitnessName = mapText(quorumOptions.WitnessName) };
+}
