@@ -11,11 +11,11 @@ using Membership.Cli.Help;
 using Membership.Cli.History;
 using Membership.Cli.Import;
 using Membership.Cli.Locks;
-using Membership.Cli.Page;
 using Membership.Cli.Problems;
 using Membership.Cli.Resources;
 using Membership.Cli.Ring;
 using Membership.Cli.Status;
+using Membership.Cli.Web;
 using Membership.Cli.WhatIf;
 
 namespace Membership.Cli;

@@ -1,6 +1,6 @@
 using Membership.Daemon;
-using Membership.Daemon.Chronicle;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.History;
 using Membership.Daemon.Witness.Server;
 using Membership.KeeperContract;
 

@@ -1,6 +1,6 @@
 using Membership.Cpg;
-using Membership.Daemon.Counting;
 using Membership.Daemon.Locks;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;

@@ -1,5 +1,5 @@
 // These type forwards keep programs working that were compiled when the types were still defined in this assembly.
-// That is the only purpose of this file. Removing a line breaks such programs; tests/Packages.Tests runs one of them.
+// That is the only purpose of this file. Removing a line breaks such programs; tests/integration/Packages.Tests runs one of them.
 extern alias GrpcNetCommon;
 
 using System.Runtime.CompilerServices;

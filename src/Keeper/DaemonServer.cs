@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
-using Membership.Keeper.Power;
+using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper;

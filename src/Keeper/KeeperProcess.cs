@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Commands;
-using Membership.Keeper.Power;
+using Membership.Keeper.Fencing;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;

@@ -11,7 +11,7 @@ system_parts=(cluster fencing diagnosis migration browser owners upgrade package
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
     [fencing]='EndToEnd.Fencing EndToEnd.Watchdog'
-    [diagnosis]='EndToEnd.Ways.'
+    [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
     [browser]='EndToEnd.Browser.'
     [package]='Packages.Tests.Debian.'

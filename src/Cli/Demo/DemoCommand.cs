@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using Membership.Cli.Page;
+using Membership.Cli.Web;
 using Membership.Client;
 
 namespace Membership.Cli.Demo;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Microsoft.Extensions.Logging;
 using Status = Grpc.Core.Status;
 

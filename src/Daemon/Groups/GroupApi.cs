@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Membership.Cpg;
 using Membership.Daemon.Access;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;

@@ -1,6 +1,6 @@
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Links;
 
 namespace Membership.Daemon.Groups;

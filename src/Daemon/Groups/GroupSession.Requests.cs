@@ -5,7 +5,7 @@ using Grpc.Core;
 using Membership.Cpg;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
 using Proto = Membership.V1;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Grpc.Unix;
 using Proto = Membership.V1;
 

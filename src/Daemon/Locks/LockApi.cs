@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Dlm;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
 using Membership.Replication;

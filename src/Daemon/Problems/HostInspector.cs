@@ -1,5 +1,5 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Problems;

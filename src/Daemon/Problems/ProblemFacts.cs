@@ -1,5 +1,5 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;

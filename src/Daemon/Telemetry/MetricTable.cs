@@ -1,5 +1,5 @@
 using System.Globalization;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
 using Membership.Links;

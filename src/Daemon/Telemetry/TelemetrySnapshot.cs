@@ -1,5 +1,5 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Links;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 

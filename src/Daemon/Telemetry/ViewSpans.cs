@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Node;

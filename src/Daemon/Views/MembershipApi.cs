@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grpc.Core;
 using Membership.Daemon.Access;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Server;

@@ -212,7 +212,7 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public void The_daemons_page_has_exactly_the_options_the_daemon_has()
     {
-        var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Base/CommandLine.cs")).Split("\"\"\"")[1];
+        var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];
         var options = HelpOption().Matches(help).Select(static match => match.Groups["name"].Value);
 
         Assert.Equal(options, DaemonManPage.Options.Select(static option => option.Name));

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Membership.Cli.Page;
+using Membership.Cli.Web;
 using Membership.Daemon.Telemetry;
 
 namespace Membership.Cli.Tests;

@@ -1,5 +1,5 @@
 using System.Net;
-using Membership.Cli.Page;
+using Membership.Cli.Web;
 using Membership.Client;
 using Membership.V1;
 

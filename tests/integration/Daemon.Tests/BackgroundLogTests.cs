@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.KeeperContract;
 using Microsoft.Extensions.Logging;
 

@@ -12,7 +12,7 @@ using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Tests.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;

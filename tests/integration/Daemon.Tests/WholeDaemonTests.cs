@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Grpc.Tls;
 using Membership.Grpc.Unix;
 using Membership.V1;

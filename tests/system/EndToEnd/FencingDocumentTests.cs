@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Membership.EndToEnd.Ways;
+using Membership.EndToEnd.Diagnosis;
 using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,4 +1,4 @@
-using Membership.EndToEnd.Ways;
+using Membership.EndToEnd.Diagnosis;
 using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
-using Membership.EndToEnd.Ways;
+using Membership.EndToEnd.Diagnosis;
 using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;

@@ -28,7 +28,7 @@ public class WatchdogTests
     {
         static IEnumerable<string> Naming(string text) => Repository.Files("src", ".cs").Where(path => Repository.Read(path).Contains(text, StringComparison.Ordinal));
 
-        Assert.Equal(["src/Keeper/Program.cs"], Naming("new KernelWatchdogs("));
+        Assert.Equal(["src/Keeper/Program.cs"], Naming("new KernelWatchdogProvider("));
         Assert.Equal(["src/Keeper/Watchdog/KernelWatchdog.cs"], Naming("\"ioctl\""));
     }
 }

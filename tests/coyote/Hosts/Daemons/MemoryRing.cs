@@ -1,5 +1,5 @@
 using System.Globalization;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Links;

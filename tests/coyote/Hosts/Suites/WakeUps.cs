@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Membership.Client;
 using Membership.Cpg;
-using Membership.Daemon.Base;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Exploration.Hosts.Steering;

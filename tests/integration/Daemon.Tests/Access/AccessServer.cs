@@ -4,7 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Grpc.Server;
 using Membership.Grpc.Server.Connections;
 using Membership.Grpc.Server.Services;

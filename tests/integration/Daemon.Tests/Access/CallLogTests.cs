@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Grpc.Server;
 using Membership.V1;
 using Microsoft.Extensions.Logging;

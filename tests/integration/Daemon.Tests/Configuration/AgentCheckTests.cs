@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Configuration;
 

@@ -1,5 +1,5 @@
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Tests.Configuration;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Tests.Problems;

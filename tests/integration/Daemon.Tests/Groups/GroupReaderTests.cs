@@ -1,6 +1,6 @@
 using Membership.Cpg;
-using Membership.Daemon.Base;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Streams;
 using Membership.Links;
 using Membership.Totem;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;

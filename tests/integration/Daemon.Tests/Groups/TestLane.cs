@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Google.Protobuf;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;

@@ -1,5 +1,5 @@
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.KeeperContract;

@@ -1,7 +1,7 @@
 using System.Text;
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;

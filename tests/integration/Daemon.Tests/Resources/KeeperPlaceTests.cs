@@ -1,4 +1,4 @@
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Resources;
 
 namespace Membership.Daemon.Tests.Resources;

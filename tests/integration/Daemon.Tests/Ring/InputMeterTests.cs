@@ -1,4 +1,4 @@
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Tests.Ring;

@@ -1,5 +1,5 @@
 using Membership.Cpg;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Totem;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Membership.Cpg;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Links;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Links;
 

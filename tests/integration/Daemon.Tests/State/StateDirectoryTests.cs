@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.State;
 
 namespace Membership.Daemon.Tests.State;

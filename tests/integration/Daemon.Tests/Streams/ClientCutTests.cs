@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Membership.Daemon.Counting;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Telemetry;
 using Membership.Daemon.Tests.Access;

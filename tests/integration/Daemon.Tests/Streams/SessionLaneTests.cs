@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 
 namespace Membership.Daemon.Tests.Streams;
 

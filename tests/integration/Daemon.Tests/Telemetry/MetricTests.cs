@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Text.RegularExpressions;
 using Membership.Cpg;
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Telemetry;
 using Membership.Links;

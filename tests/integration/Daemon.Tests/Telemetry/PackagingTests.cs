@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Telemetry;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Telemetry;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Failover;
 using Membership.Links;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Counting;
+using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;

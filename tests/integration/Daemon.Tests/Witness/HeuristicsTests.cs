@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Client;
 
 namespace Membership.Daemon.Tests.Witness;

@@ -1,6 +1,6 @@
 using System.Text;
-using Membership.Daemon.Base;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Server;
 using Membership.Quorum;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Grpc.Net.Client;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness;
 using Membership.Daemon.Witness.Server;
 using Membership.Grpc.Server;

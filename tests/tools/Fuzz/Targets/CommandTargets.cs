@@ -6,7 +6,7 @@ using Membership.Cli.Import;
 using Membership.Cli.Run;
 using Membership.Cli.Text;
 using Membership.Client;
-using Membership.Daemon.Base;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Text;
 using Membership.Fuzz.Engine;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Google.Protobuf;
-using Membership.Daemon.Base;
-using Membership.Daemon.Chronicle;
 using Membership.Daemon.Fencing;
+using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
 using Membership.Failover;
 using Membership.Fuzz.Engine;
 using Membership.Links;

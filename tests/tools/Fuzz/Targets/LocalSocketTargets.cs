@@ -7,7 +7,7 @@ using Grpc.Core;
 using Membership.Client;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Streams.Lanes;
+using Membership.Daemon.Streams.FastPath;
 using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;

@@ -1,0 +1,69 @@
+using Grpc.Core;
+using Membership.Grpc.Server;
+using Membership.Links;
+
+namespace Membership.Daemon.Metrics;
+
+/// <summary>Counts and times gRPC calls by method and status code, and emits a trace span for each call. Thread-safe.</summary>
+/// <remarks>Label cardinality is bounded: only the server's own methods and the gRPC status codes occur, so a client cannot add labels.</remarks>
+internal sealed class CallMetrics(TimeProvider time)
+{
+    private static readonly object StartedKey = new();
+
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<(string Method, string Status), DurationHistogram> _completed = [];
+    private readonly SortedDictionary<string, int> _active = new(StringComparer.Ordinal);
+
+    /// <summary>Returns server options with hooks that record every call here, including rejected calls.</summary>
+    public GrpcServerOptions Instrument(GrpcServerOptions options) => options with
+    {
+        Authorize = context =>
+        {
+            OnCallStarted(context);
+            return options.Authorize?.Invoke(context);
+        },
+        Ended = (context, status) =>
+        {
+            options.Ended?.Invoke(context, status);
+            OnCallEnded(context, status);
+        },
+    };
+
+    /// <summary>Returns a snapshot of all call metrics.</summary>
+    public CallMetricsSnapshot Read()
+    {
+        lock (_gate)
+        {
+            return new CallMetricsSnapshot(
+                [.. _completed.Select(static pair => (pair.Key.Method, pair.Key.Status, pair.Value.Read()))],
+                [.. _active.Select(static pair => (pair.Key, pair.Value))]);
+        }
+    }
+
+    private void OnCallStarted(ServerCallContext context)
+    {
+        context.UserState[StartedKey] = time.GetTimestamp();
+        var method = GetMethodName(context);
+        lock (_gate) _active[method] = _active.GetValueOrDefault(method) + 1;
+    }
+
+    private void OnCallEnded(ServerCallContext context, Status status)
+    {
+        var elapsed = time.GetElapsedTime((long)context.UserState[StartedKey]);
+        var (method, statusName) = (GetMethodName(context), EnumNames.GetName(status.StatusCode));
+        lock (_gate)
+        {
+            _active[method]--;
+            if (!_completed.TryGetValue((method, statusName), out var durations)) _completed[(method, statusName)] = durations = new DurationHistogram();
+            durations.Add(elapsed);
+        }
+        CallSpans.Write(context, elapsed, status, time.GetUtcNow());
+    }
+
+    private static string GetMethodName(ServerCallContext context) => context.Method.TrimStart('/');
+}
+
+/// <summary>A snapshot of the gRPC call statistics in <see cref="CallMetrics"/>.</summary>
+/// <param name="Completed">Durations of completed calls, by method and status code.</param>
+/// <param name="Active">The number of calls in progress, by method.</param>
+internal sealed record CallMetricsSnapshot(IReadOnlyList<(string Method, string Status, DurationCounts Durations)> Completed, IReadOnlyList<(string Method, int Count)> Active);

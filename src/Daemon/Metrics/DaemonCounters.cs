@@ -1,0 +1,80 @@
+using System.Collections.Concurrent;
+using Membership.Links;
+
+namespace Membership.Daemon.Metrics;
+
+/// <summary>Holds the daemon's counters that are updated outside the ring thread. Thread-safe.</summary>
+internal sealed class DaemonCounters(TimeProvider time)
+{
+    /// <summary>The maximum number of (method, role) pairs for which denied calls are counted separately. Further methods share one counter per role.</summary>
+    public const int DeniedLabelPairsMax = 256;
+
+    private readonly ConcurrentDictionary<(string Rpc, string Role), long> _denied = new();
+    private IReadOnlyList<(int, bool)> _keys = [];
+    private long _auditDropped;
+    private long _diskErrors;
+    private long _lastDiskError;
+
+    /// <summary>The statistics of gRPC calls from clients.</summary>
+    public CallMetrics Calls { get; } = new(time);
+
+    /// <summary>Returns the time until the TLS certificate for remote clients expires, or null if there is no such certificate.</summary>
+    public Func<TimeSpan?> CertificateTimeToExpiry { get; set; } = static () => null;
+
+    /// <summary>Returns whether the witness currently grants its votes to this node, or null if no witness is configured.</summary>
+    public Func<bool?> WitnessGranted { get; set; } = static () => null;
+
+    /// <summary>Returns the current client stream statistics. Set once by the component that serves the clients.</summary>
+    public Func<ClientStreamStats> Clients { get; set; } = static () => default;
+
+    /// <summary>The ids of the loaded cluster keys, and whether each is the active key.</summary>
+    public IReadOnlyList<(int Id, bool IsActive)> Keys => Volatile.Read(ref _keys);
+
+    /// <summary>Replaces the list of loaded cluster keys.</summary>
+    public void SetKeys(IReadOnlyList<ClusterKey> keys) => Volatile.Write(ref _keys, [.. keys.Select(key => ((int)key.Id, key.Active))]);
+
+    /// <summary>Counts a call that was denied because the caller lacks the required role.</summary>
+    public void RecordDeniedCall(string rpc, string role)
+    {
+        var key = _denied.Count < DeniedLabelPairsMax || _denied.ContainsKey((rpc, role)) ? (rpc, role) : ("", role);
+        _denied.AddOrUpdate(key, 1, static (_, count) => count + 1);
+    }
+
+    /// <summary>Adds to the number of dropped audit log lines.</summary>
+    public void RecordDroppedAuditLines(long lines) => Interlocked.Add(ref _auditDropped, lines);
+
+    /// <summary>Records a failed write to the state directory.</summary>
+    public void RecordDiskError()
+    {
+        Interlocked.Increment(ref _diskErrors);
+        Volatile.Write(ref _lastDiskError, Now);
+    }
+
+    /// <summary>Returns a snapshot of all counters.</summary>
+    public DaemonCountersSnapshot Read() => new(
+        Clients(),
+        [.. _denied.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
+        Interlocked.Read(ref _auditDropped), Interlocked.Read(ref _diskErrors), ElapsedSince(ref _lastDiskError), Calls.Read());
+
+    // A stored timestamp of 0 means "never", so a real timestamp is at least 1.
+    private long Now => Math.Max(1, time.GetTimestamp());
+
+    private TimeSpan? ElapsedSince(ref long at) => Volatile.Read(ref at) is var then and not 0 ? time.GetElapsedTime(then) : null;
+}
+
+/// <summary>A snapshot of the values in <see cref="DaemonCounters"/>.</summary>
+internal sealed record DaemonCountersSnapshot(
+    ClientStreamStats Streams,
+    IReadOnlyList<(string Rpc, string Role, long Count)> Denied,
+    long AuditDropped,
+    long DiskErrors,
+    TimeSpan? SinceDiskError,
+    CallMetricsSnapshot Calls);
+
+/// <summary>Statistics about the client streams of this daemon.</summary>
+/// <param name="Connected">The number of open client streams.</param>
+/// <param name="QueuedBytes">Bytes of group events that have not been sent to sessions yet.</param>
+/// <param name="Closed">The number of streams that either end closed since the daemon started, excluding slow clients that the daemon disconnected.</param>
+/// <param name="DisconnectedAsSlow">The number of streams that the daemon disconnected since it started because the client did not read them.</param>
+/// <param name="SinceSlowDisconnect">The time since a slow client was last disconnected, or null if none was.</param>
+internal readonly record struct ClientStreamStats(int Connected, long QueuedBytes, long Closed, long DisconnectedAsSlow, TimeSpan? SinceSlowDisconnect);

@@ -1,0 +1,209 @@
+using Membership.Cpg;
+using Membership.Links;
+using Membership.Node;
+using Membership.Totem;
+
+namespace Membership.Daemon.Metrics;
+
+/// <summary>The reason why a new regular view was installed.</summary>
+internal enum ViewCause
+{
+    /// <summary>One or more nodes joined.</summary>
+    Join,
+
+    /// <summary>Nodes left gracefully, and no node failed.</summary>
+    Leave,
+
+    /// <summary>At least one node failed or became unreachable.</summary>
+    Crash,
+
+    /// <summary>Partitions that had formed their own rings merged.</summary>
+    Merge,
+
+    /// <summary>The ring was re-formed with the same nodes.</summary>
+    Config,
+}
+
+/// <summary>Collects the ring thread's metrics that the protocol core does not count itself. Use only on the ring thread. Does not allocate per message.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="isKeeperResponding">Returns whether the local keeper (the privileged resource executor) responds, or null if this node has no keeper.</param>
+internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding = null)
+{
+    /// <summary>The metrics about failover resources.</summary>
+    public ResourceMetrics Resources { get; } = new(isKeeperResponding ?? (static () => null));
+
+    /// <summary>The inputs that recently took the most CPU time on the ring thread.</summary>
+    public SlowestInputs Inputs { get; } = new();
+
+    /// <summary>The number of this node's in-flight messages whose acceptance time is kept. Delivery latency is not measured for older messages. Must be a power of two.</summary>
+    public const int TimedMessagesMax = 16_384;
+
+    /// <summary>The upper bound of the health score, which rises by one with each stall of the ring thread.</summary>
+    public const int HealthScoreMax = 8;
+
+    /// <summary>The health score drops by one after each interval of this length without a stall.</summary>
+    private static readonly TimeSpan HealthScoreDecayInterval = TimeSpan.FromSeconds(30);
+
+    /// <summary>A node that drops out of the view within this time after announcing its departure counts as a graceful leave, not a crash.</summary>
+    private static readonly TimeSpan GracefulLeaveWindow = TimeSpan.FromSeconds(10);
+
+    private readonly long[] _acceptedAt = new long[TimedMessagesMax];
+    private readonly long[] _delivered = new long[2];
+    private readonly long[] _sent = new long[2];
+    private readonly long[] _views = new long[Enum.GetValues<ViewCause>().Length];
+    private readonly DurationHistogram[] _delivery = [new(), new()];
+    private readonly DurationHistogram _rotation = new();
+    private readonly DurationHistogram _visit = new();
+    private readonly DurationHistogram _viewChange = new();
+    private readonly DurationHistogram _stall = new();
+    private readonly Dictionary<NodeId, Instant> _leaveAnnouncedAt = [];
+    private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
+    private readonly Dictionary<NodeId, int> _groupCountByNode = [];
+    private long _groupMembers;
+    private long _rotations;
+    private ulong _lastAccepted;
+    private View? _view;
+    private Instant? _viewChangeStartedAt;
+    private Instant? _lastStall;
+    private TimeSpan _backpressurePauseTime;
+    private int _healthScore;
+    private Instant _healthAt;
+
+    /// <summary>Records the time at which the node accepted a client message for sending.</summary>
+    public void RecordAccepted(ulong counter, Instant now)
+    {
+        _acceptedAt[counter & (TimedMessagesMax - 1)] = now.Nanoseconds;
+        _lastAccepted = counter;
+    }
+
+    /// <summary>Counts a delivered client message and, if this node sent it, records its delivery latency.</summary>
+    public void RecordDelivered(in Delivery delivery, bool isOwn, Instant now)
+    {
+        var level = (int)delivery.Level;
+        _delivered[level]++;
+        if (!isOwn) return;
+        _sent[level]++;
+        if (_lastAccepted - delivery.Counter < TimedMessagesMax) _delivery[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (TimedMessagesMax - 1)]);
+    }
+
+    /// <summary>Records one token visit, which lasts from the token's arrival until it is forwarded or held.</summary>
+    /// <param name="duration">The time that this node spent processing the token.</param>
+    /// <param name="rotations">The number of token rotations measured so far.</param>
+    /// <param name="rotationNanoseconds">The duration of the most recent rotation.</param>
+    public void RecordTokenVisit(TimeSpan duration, long rotations, long rotationNanoseconds)
+    {
+        _visit.Add(duration);
+        if (rotations == _rotations) return;
+        _rotations = rotations;
+        _rotation.Add(rotationNanoseconds);
+    }
+
+    /// <summary>Records the duration and cause of a view change. Ignores transitional views.</summary>
+    public void RecordViewInstalled(View view, Instant now)
+    {
+        if (view.Transitional) return;
+        if (_viewChangeStartedAt is { } since) _viewChange.Add(now - since);
+        _viewChangeStartedAt = null;
+        if (_view is { } before) _views[(int)ClassifyViewChange(before, view, now)]++;
+        _view = view;
+    }
+
+    /// <summary>Updates the metrics from a node event: the start of a view change, a stall or a peer's graceful leave.</summary>
+    public void RecordNodeEvent(NodeLogEvent fact, Instant now)
+    {
+        switch (fact)
+        {
+            case NodeLogEvent.Ring { Event: TotemLogEvent.Gathering }:
+                _viewChangeStartedAt ??= now;
+                break;
+            case NodeLogEvent.Ring { Event: TotemLogEvent.Stalled stalled }:
+                _stall.Add(stalled.Duration);
+                _lastStall = now;
+                _healthScore = Math.Min(HealthScoreMax, HealthScore(now) + 1);
+                _healthAt = now;
+                break;
+            case NodeLogEvent.Peer { Reason: PeerReason.Left } left:
+                _leaveAnnouncedAt[left.Node] = now;
+                break;
+        }
+    }
+
+    /// <summary>Adds to the time that the ring thread paused so that slow clients could catch up.</summary>
+    public void RecordBackpressurePause(TimeSpan duration) => _backpressurePauseTime += duration;
+
+    /// <summary>Updates the group and member counts after a group membership change.</summary>
+    public void RecordGroupChange(GroupChange change)
+    {
+        if (change.Members.Count == 0) _groups.Remove(change.Group);
+        else _groups[change.Group] = change.Members.Count;
+        _groupMembers += change.Joined.Count - change.Left.Count;
+        for (var at = 0; at < change.Joined.Count; at++)
+        {
+            var node = change.Joined[at].Node;
+            var isFirstOfNode = at == 0 || change.Joined[at - 1].Node != node;   // Members are sorted by node id.
+            if (isFirstOfNode && CountMembersOnNode(node, change.Members) == CountMembersOnNode(node, change.Joined)) _groupCountByNode[node] = CountGroupsOnNode(node) + 1;
+        }
+        for (var at = 0; at < change.Left.Count; at++)
+        {
+            var node = change.Left[at].Node;
+            var isFirstOfNode = at == 0 || change.Left[at - 1].Node != node;
+            if (isFirstOfNode && CountMembersOnNode(node, change.Members) == 0) _groupCountByNode[node] = CountGroupsOnNode(node) - 1;
+        }
+    }
+
+    /// <summary>Returns the time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
+    public TimeSpan? SinceStall(Instant now) => _lastStall is { } stall ? now - stall : null;
+
+    /// <summary>Returns the number of groups that have at least one member on the given node.</summary>
+    public int CountGroupsOnNode(NodeId node) => _groupCountByNode.GetValueOrDefault(node);
+
+    /// <summary>Returns a snapshot that other threads can read.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="exportedGroups">The groups whose member counts are exported individually, by group name.</param>
+    public RingMetricsSnapshot Read(Instant now, IReadOnlyList<string> exportedGroups) => new(
+        [.. _delivered], [.. _sent], [.. _views], [_delivery[0].Read(), _delivery[1].Read()],
+        _rotation.Read(), _visit.Read(), _viewChange.Read(), _stall.Read(),
+        SinceStall(now), HealthScore(now), _backpressurePauseTime,
+        _groups.Count, _groupMembers, [.. exportedGroups.Select(group => (group, _groups.GetValueOrDefault(group)))], Inputs.Read(now));
+
+    private static int CountMembersOnNode(NodeId node, IReadOnlyList<GroupMember> members)
+    {
+        var count = 0;
+        for (var at = 0; at < members.Count; at++)
+        {
+            if (members[at].Node == node) count++;
+        }
+        return count;
+    }
+
+    private int HealthScore(Instant now) => Math.Max(0, _healthScore - (int)((now - _healthAt) / HealthScoreDecayInterval));
+
+    // A lost node takes precedence over joining nodes. A single joiner counts as a join. Several nodes that join a multi-node view at once are taken to come from another ring, which counts as a merge.
+    private ViewCause ClassifyViewChange(View before, View view, Instant now)
+    {
+        var lost = before.Members.Where(member => !view.Members.Contains(member)).ToList();
+        if (lost.Count > 0) return lost.TrueForAll(member => AnnouncedLeave(member.Node, now)) ? ViewCause.Leave : ViewCause.Crash;
+        if (view.Joined.Count == 0) return ViewCause.Config;
+        return view.Joined.Count > 1 && before.Members.Any(member => member.Node != self) ? ViewCause.Merge : ViewCause.Join;
+    }
+
+    private bool AnnouncedLeave(NodeId node, Instant now) => _leaveAnnouncedAt.TryGetValue(node, out var at) && now - at < GracefulLeaveWindow;
+}
+
+/// <summary>A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by <see cref="ViewCause"/>.</summary>
+internal sealed record RingMetricsSnapshot(
+    IReadOnlyList<long> Delivered,
+    IReadOnlyList<long> Sent,
+    IReadOnlyList<long> Views,
+    IReadOnlyList<DurationCounts> Delivery,
+    DurationCounts Rotation,
+    DurationCounts TokenVisitDurations,
+    DurationCounts ViewChange,
+    DurationCounts Stall,
+    TimeSpan? SinceStall,
+    int HealthScore,
+    TimeSpan BackpressurePauseTime,
+    int Groups,
+    long GroupMembers,
+    IReadOnlyList<(string Group, int Members)> ExportedGroups,
+    IReadOnlyList<(string Input, TimeSpan Processor)> SlowestInputs);

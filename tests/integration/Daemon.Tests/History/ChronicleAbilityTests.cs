@@ -1,0 +1,64 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.History;
+using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Ring;
+using Membership.Dlm;
+using Membership.Links;
+using Membership.Node;
+
+namespace Membership.Daemon.Tests.History;
+
+/// <summary>What the next daemon finds in the history of the one before it.</summary>
+public sealed class ChronicleAbilityTests : IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public async Task Who_stopped_the_daemon_is_told_and_nothing_that_follows_from_it()
+    {
+        var chronicle = Open();
+        await RunAsync(chronicle, async () =>
+        {
+            await ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: false);
+            chronicle.Add(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(2), 1, ["disk"]), default), default));
+            chronicle.RecordCommand("uid 0", "/membership.v1.AdminService/Leave", "{ }", "done");
+        });
+
+        var history = Read();
+
+        Assert.Equal(["start", "operator", "stop"], history.Select(static each => each.Kind));
+        Assert.Equal(("uid 0 asked n1 for Leave", "{ }"), (history[1].Text, history[1].Reason));
+    }
+
+    [Fact]
+    public async Task Only_a_daemon_that_was_not_stopped_has_ended_without_a_word()
+    {
+        var chronicle = Open();
+        await RunAsync(chronicle, () => ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: true));
+        await RunAsync(Open(), static () => Task.CompletedTask);
+        await RunAsync(Open(), static () => Task.CompletedTask);
+
+        var starts = Read().Where(static each => each.Kind == "start").Select(static each => each.Reason.EndsWith("ended without a word", StringComparison.Ordinal));
+
+        Assert.Equal([false, false, true], starts);
+    }
+
+    private static async Task RunAsync(IDaemonModule chronicle, Func<Task> work)
+    {
+        using var ends = new CancellationTokenSource();
+        var running = Task.WhenAll(chronicle.Start(ends.Token).ToList());
+        await work();
+        await ends.CancelAsync();
+        await running;
+    }
+
+    private IReadOnlyList<HistoryEntry> Read() => new HistoryFile(_directory.FullName, static () => { }).Read();
+
+    private HistoryAbility Open()
+    {
+        var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // without a mistake
+        return new HistoryAbility(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
+    }
+}

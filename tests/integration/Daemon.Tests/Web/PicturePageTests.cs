@@ -1,0 +1,158 @@
+using System.Net;
+using System.Text.Json;
+using Membership.Daemon.History;
+using Membership.Daemon.Tests.Telemetry;
+using Membership.Daemon.Views;
+using Membership.Daemon.Web;
+using Membership.Daemon.WhatIf;
+using Membership.V1;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Membership.Daemon.Tests.Web;
+
+/// <summary>The page for people over a real socket: who may read it, and that an old picture never looks alive. How it looks: tests/Picture.</summary>
+public sealed class PicturePageTests : IAsyncLifetime, IDisposable
+{
+    private readonly CancellationTokenSource _stops = new();
+    private OneNode _node = null!;   // set before each test
+    private GetStatusResponse _status = new()
+    {
+        Cluster = "shop",
+        NodeName = "n1",
+        RingState = "operational",
+        Quorate = true,
+        State = ClusterState.Healthy,
+        Problems = { new Problem { Id = "resource-down:db", About = "db", Text = "db runs nowhere: it said password=hunter2.", Level = ProblemLevel.Critical }, new Problem { Id = "disk-low:n1", Text = "The disk of n1 is almost full." } },
+    };
+
+    public async Task InitializeAsync()
+    {
+        _node = await OneNode.StartAsync();
+        Show(showsReasons: true);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _stops.CancelAsync();
+        await _node.DisposeAsync();
+    }
+
+    public void Dispose() => _stops.Dispose();
+
+    [Theory]
+    [InlineData("127.0.0.1", HttpStatusCode.OK)]
+    [InlineData("localhost", HttpStatusCode.OK)]
+    [InlineData("n1", HttpStatusCode.OK)]
+    [InlineData("evil.example", HttpStatusCode.MisdirectedRequest)]
+    public async Task A_web_site_that_has_its_name_point_here_reads_nothing(string host, HttpStatusCode expected)
+    {
+        foreach (var path in new[] { "", "live", "whatif?power=1" })
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Host = host } };
+            using var answer = await _node.Page.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+
+            Assert.Equal(expected, answer.StatusCode);
+        }
+    }
+
+    [Fact]
+    public async Task The_page_runs_its_own_script_only_and_makes_no_markup_of_text()
+    {
+        using var answer = await _node.Page.GetAsync(new Uri("", UriKind.Relative));
+        var (page, script) = (await answer.Content.ReadAsStringAsync(), (await _node.GetAsync("page.js")).Text);
+
+        Assert.Contains("default-src 'none'; script-src 'self'", Assert.Single(answer.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
+        Assert.DoesNotContain("<style", page, StringComparison.Ordinal);
+        Assert.DoesNotMatch("innerHTML|outerHTML|insertAdjacentHTML|document\\.write|eval\\(", script);
+    }
+
+    [Fact]
+    public async Task Behind_a_reverse_proxy_events_are_not_buffered_and_no_path_leaves_the_prefix()
+    {
+        using var live = await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead);
+
+        Assert.Equal("no", Assert.Single(live.Headers.GetValues("X-Accel-Buffering")));
+        Assert.DoesNotMatch("(href|src)=\"/", (await _node.GetAsync("")).Text);
+        Assert.DoesNotMatch("(get|fetch)\\(['\"`]/", (await _node.GetAsync("page.js")).Text);
+    }
+
+    [Fact]
+    public async Task A_picture_comes_once_until_something_changes_and_beats_as_long_as_the_ring_thread_answers()
+    {
+        using var live = await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
+        Assert.Equal("shop", (await NextAsync(live, "picture")).GetProperty("cluster").GetString());
+        await NextAsync(live, "beat");
+        await NextAsync(live, "beat");   // and no second picture
+
+        _status = new GetStatusResponse(_status) { Cluster = "other" };
+        Assert.Equal("other", (await NextAsync(live, "picture")).GetProperty("cluster").GetString());
+
+        _status = new GetStatusResponse(_status) { RingState = "stalled" };
+        var silent = ReadAsync(live);
+        while (await Task.WhenAny(silent, Task.Delay(TimeSpan.FromSeconds(1.5))) == silent) silent = ReadAsync(live);   // what was on its way
+        _status = new GetStatusResponse(_status) { RingState = "operational" };
+        Assert.Equal("beat", (await silent).Kind);
+    }
+
+    [Fact]
+    public async Task Whoever_may_see_names_only_sees_no_last_words_of_programs()
+    {
+        Show(showsReasons: false);
+        using var live = new StreamReader(await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)));
+
+        var problems = (await NextAsync(live, "picture")).GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("text").GetString());
+
+        Assert.Equal(["db is not running.", "The disk of n1 is almost full."], problems);
+    }
+
+    [Fact]
+    public async Task Too_many_open_pages_are_refused_and_metrics_are_not()
+    {
+        List<HttpResponseMessage> open = [];
+        try
+        {
+            for (var reader = 0; reader <= WebPageHandler.ReadersMax; reader++) open.Add(await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
+
+            Assert.Equal([HttpStatusCode.ServiceUnavailable], open.Select(static answer => answer.StatusCode).Where(static status => status != HttpStatusCode.OK));
+            Assert.Equal(HttpStatusCode.OK, (await _node.GetAsync("livez")).Status);
+        }
+        finally
+        {
+            open.ForEach(static answer => answer.Dispose());
+        }
+    }
+
+    [Fact]
+    public async Task What_if_is_answered_by_the_node_and_nothing_can_be_done_here()
+    {
+        var (status, then) = await _node.GetAsync("whatif?power=1");
+        using var posted = await _node.Page.PostAsync(new Uri("whatif?power=1", UriKind.Relative), null);
+
+        Assert.Equal(HttpStatusCode.OK, status);
+        Assert.False(JsonDocument.Parse(then).RootElement.GetProperty("quorate").GetBoolean());
+        Assert.Equal(HttpStatusCode.MethodNotAllowed, posted.StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await _node.GetAsync("whatif?power=9")).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await _node.GetAsync("whatif?explode=1")).Status);
+    }
+
+    private void Show(bool showsReasons)
+    {
+        var current = _node.Identity.Configuration;
+        var here = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new ProtoQuorum(current, new ProtoViews(current)), _node.Counters, _node.Path("state"), NullLogger.Instance);
+        var json = new PageSerializer(showsReasons);
+        _node.Telemetry!.SetFallbackHandler(new WebPageHandler(new PageSnapshotSource(here, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode()), new WhatIfApi(here, _node.Resources), new HistoryAbility(here.Id, current, new HistoryFile(_node.Path("state"), static () => { }), TimeProvider.System), json, current, _stops.Token).TryHandleAsync);   // set by StartAsync
+    }
+
+    private static async Task<JsonElement> NextAsync(StreamReader live, string kind)
+    {
+        var (found, data) = await ReadAsync(live).WaitAsync(TimeSpan.FromSeconds(20));
+        Assert.Equal(kind, found);
+        return data;
+    }
+
+    private static async Task<(string Kind, JsonElement Data)> ReadAsync(StreamReader live)
+    {
+        var lines = new[] { await live.ReadLineAsync(), await live.ReadLineAsync(), await live.ReadLineAsync() };
+        return (lines[0]!["event: ".Length..], JsonDocument.Parse(lines[1]!["data: ".Length..]).RootElement);   // the stream goes on
+    }
+}

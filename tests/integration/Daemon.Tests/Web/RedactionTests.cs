@@ -1,0 +1,106 @@
+using System.Net;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Tests.Telemetry;
+using Membership.Daemon.Web;
+using Membership.V1;
+using Problem = Membership.V1.Problem;
+
+namespace Membership.Daemon.Tests.Web;
+
+/// <summary>Without <c>page_shows: reasons</c>, no unauthenticated path quotes a program, a device or the configuration.</summary>
+public sealed class RedactionTests
+{
+    private const string Secret = "postgres://app:hunter2@db";
+
+    [Theory]
+    [InlineData("resource-down")]
+    [InlineData("resource-failures")]
+    [InlineData("starts-by-itself")]
+    [InlineData("fence-device")]
+    [InlineData("fence-running")]
+    [InlineData("machine-off")]
+    [InlineData("watchdog")]
+    [InlineData("witness")]
+    [InlineData("file-mistake")]
+    [InlineData("kind-of-a-newer-version")]
+    public void A_problem_that_may_quote_something_shows_only_its_subject(string kind)
+    {
+        var problem = new Problem { Id = $"{kind}:n1", About = "n1", Text = Secret, Next = Secret, Command = Secret, On = Secret };
+
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse { Problems = { problem } }, new ResourceTable(), null));
+    }
+
+    [Fact]
+    public void Reasons_of_resources_and_of_the_witness_are_removed()
+    {
+        var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "db", Reason = Secret } } };
+        var quorum = new V1.Quorum { Witness = new WitnessState { Reason = Secret } };
+
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), resources, null));
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), new ResourceTable(), quorum));
+    }
+
+    [Theory]
+    [InlineData("machine", "n1 was switched off", Secret)]
+    [InlineData("resource", "db runs nowhere", Secret)]
+    [InlineData("operator", Secret, "")]
+    [InlineData("files", Secret, "")]
+    [InlineData("lock", Secret, "")]
+    [InlineData("kind-of-a-newer-version", Secret, "")]
+    public void History_has_no_reasons_and_only_the_texts_of_public_kinds(string kind, string text, string reason)
+    {
+        var happened = new HistoryEvent { Kind = kind, Text = text, Reason = reason, About = { "db" } };
+
+        AssertShownOnlyWithReasons(json => json.SerializeHistory(new GetHistoryResponse { Events = { happened } }));
+    }
+
+    [Fact]
+    public void A_what_if_answer_has_neither_notes_nor_reasons()
+    {
+        AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Notes = { Secret } }));
+        AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
+    }
+
+    [Theory]
+    [InlineData("nothing", "n1", "[-] services: db is not running.\n")]
+    [InlineData("names", "n1", "[-] services: db is not running.\n")]
+    [InlineData("reasons", "n1", $"[-] services: {Secret}\n")]
+    [InlineData("reasons", "cluster.example", $"[-] services: {Secret}\n")]
+    [InlineData("reasons", "evil.example", "[-] services: failed (")]
+    public async Task Health_details_follow_page_shows_and_the_host_name(string shows, string host, string expected)
+    {
+        await using var node = await OneNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
+        var down = new Problem { Id = "resource-down:db", About = "db", Text = Secret, ToldBy = { 1 } };
+        node.Source.ProblemProvider = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
+        node.Page.DefaultRequestHeaders.Host = host;
+
+        var (status, text) = await node.GetAsync("healthz?verbose");
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
+        Assert.Contains(expected, text, StringComparison.Ordinal);
+        Assert.Equal(expected.Contains(Secret, StringComparison.Ordinal), text.Contains(Secret, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Metrics_and_probes_quote_no_problem_and_work_under_any_host_name()
+    {
+        await using var node = await OneNode.StartAsync("api: { page_shows: reasons }\n");
+        node.Source.ProblemProvider = static _ => Task.FromResult<IReadOnlyList<Problem>>(
+            [.. ProblemKind.All.Select(static kind => new Problem { Id = $"{kind.Name}:n1", About = "n1", Text = Secret })]);
+        node.Page.DefaultRequestHeaders.Host = "scraper.example";
+
+        foreach (var path in new[] { "metrics", "livez", "readyz", "healthz" })
+        {
+            var (status, text) = await node.GetAsync(path);
+
+            Assert.Equal(HttpStatusCode.OK, status);
+            Assert.DoesNotContain("hunter2", text, StringComparison.Ordinal);
+        }
+    }
+
+    private static void AssertShownOnlyWithReasons(Func<PageSerializer, string> write)
+    {
+        Assert.Contains(Secret, write(new PageSerializer(showsReasons: true)), StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", write(new PageSerializer(showsReasons: false)), StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Security.Cryptography;
+using Membership.Namespaces;
+
+namespace Membership.EndToEnd.Diagnosis;
+
+/// <summary>A cluster as the manual sets it up, with a service that is at home on n1: an address, and behind it a unit that answers with the name of its machine.</summary>
+/// <param name="Machines">Host names; nodes are called n1 and so on, another one is their witness.</param>
+/// <param name="Links">Cables of each.</param>
+/// <param name="Quorum">Value of <c>quorum</c> in the configuration.</param>
+/// <param name="MoreResources">Further lines of <c>resources</c>.</param>
+/// <param name="MoreWords">Further words of the service.</param>
+internal sealed record ClusterKind(IReadOnlyList<string> Machines, int Links, string Quorum, string MoreResources = "", string MoreWords = "")
+{
+    private const string Witness = "witness";
+    private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private const string Program = """
+        #!/usr/bin/perl
+        use IO::Socket::INET;
+        use Sys::Hostname;
+        -e '/var/lib/web' or die "/var/lib/web is gone\n";
+        my $port = IO::Socket::INET->new(LocalPort => 80, Listen => 20, ReuseAddr => 1) or die "$!\n";
+        while (1) { my $client = $port->accept or next; print $client hostname(); close $client }
+
+        """;
+
+    private const string Unit = """
+        [Service]
+        ExecStart=/usr/sbin/web
+        Restart=always
+        RestartSec=1
+        [Install]
+        WantedBy=default.target
+
+        """;
+
+    /// <summary>A service that an init script starts, whose status hangs when it is told to.</summary>
+    private const string Script = """
+        #!/bin/sh
+        case $1 in
+        start) touch /run/db ;;
+        stop) rm -f /run/db ;;
+        status) while [ -e /run/hangs ]; do sleep 0.2; done; test -e /run/db ;;
+        esac
+
+        """;
+
+    /// <summary>Three machines, each with two cables.</summary>
+    public static ClusterKind Three { get; } = new(["n1", "n2", "n3"], 2, "{ mode: majority }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, check: 1s, check_timeout: 1s }\n");
+
+    /// <summary>Two, and a witness on a third.</summary>
+    public static ClusterKind Pair { get; } = new(
+        ["n1", "n2", Witness], 1, "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
+
+    /// <summary>Two alone: what clients use is served on both sides of a cut, and a database runs at most once.</summary>
+    public static ClusterKind PairAlone { get; } = new(
+        ["n1", "n2"], 1, "{ mode: two-node }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, exclusive: true }\n", ", split: serve-both");
+
+    /// <summary>Further words of each machine in <c>nodes</c>.</summary>
+    public Func<string, string> MoreOfNode { get; init; } = static _ => "";
+
+    private IEnumerable<string> Nodes => Machines.Where(static name => name != Witness);
+
+    /// <summary>Puts everything on the disks of machines that have no power yet.</summary>
+    public void Prepare(BootedMachines machines)
+    {
+        var key = $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n";
+        foreach (var name in Nodes)
+        {
+            machines.Write(name, "/etc/membership/membership.yaml", Configuration);
+            machines.Write(name, "/etc/membership/cluster.key", key, Secret);
+            machines.Write(name, "/usr/sbin/web", Program);
+            machines.Write(name, "/etc/systemd/user/web.service", Unit);
+            machines.Write(name, "/var/lib/web", "data");
+            machines.Write(name, "/usr/sbin/db", Script);
+            machines.Enable(name, "membershipd");
+        }
+
+        if (Machines.Contains(Witness)) PrepareWitness(machines);
+    }
+
+    private void PrepareWitness(BootedMachines machines)
+    {
+        var folder = Directory.CreateTempSubdirectory("membership-ca.").FullName;
+        Command.Run(DaemonProgram.Cli, "ca", "init", "--dir", folder);
+        Command.Run(DaemonProgram.Cli, "ca", "issue", Witness, "--node", "--san", "10.98.0.3", "--dir", folder);
+        foreach (var name in Nodes) Command.Run(DaemonProgram.Cli, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
+        Command.Run(DaemonProgram.Cli, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
+        foreach (var name in Machines)
+        {
+            var own = name == Witness ? name : "node";
+            foreach (var (file, place) in new[] { ("ca.pem", "ca.pem"), ($"{name}.pem", $"{own}.pem"), ($"{name}.key", $"{own}.key") })
+                machines.Write(name, $"/etc/membership/{place}", File.ReadAllText(Path.Combine(folder, file)), Secret);
+        }
+
+        foreach (var end in (string[])["pem", "key"]) machines.Write("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), Secret);
+        machines.Write(Witness, "/etc/membership/witness.yaml", "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        machines.Enable(Witness, "membership-witness");
+        Directory.Delete(folder, recursive: true);
+    }
+
+    private string Configuration => $$"""
+        cluster: web
+        key_file: cluster.key
+        timing: lan
+        quorum: {{Quorum}}
+        nodes:
+        {{string.Join('\n', Nodes.Select((name, index) => $"  - {{ name: {name}, id: {index + 1}, links: [{string.Join(", ", Enumerable.Range(0, Links).Select(link => $"\"{VirtualNetwork.Address(index + 1, link)}:5405\""))}]{MoreOfNode(name)} }}"))}}
+        resources:
+          - { name: web-ip, type: ip, address: 10.98.0.100/24, prefer: n1, failback: always{{MoreWords}} }
+          - { name: web, type: systemd, unit: web, with: web-ip, check: 1s{{MoreWords}} }
+        {{MoreResources}}
+        """;
+}
