@@ -1,6 +1,6 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>The imports of keepalived and ucarp list each setting that they do not use.</summary>
+/// <summary>Tests that the keepalived and ucarp importers report every setting that they do not import.</summary>
 public sealed class ImportLeftoverTests : IDisposable
 {
     private const string Nodes = "n1=10.0.0.1,n2=10.0.0.2";
@@ -19,9 +19,9 @@ public sealed class ImportLeftoverTests : IDisposable
     [InlineData("vrrp_track_process p {\nprocess nginx\nquorum 3\n}", "track_process {\np\n}", "quorum 3: not imported")]
     [InlineData("", "track_interface {\neth1 weight 5 reverse\n}", "eth1 weight 5 reverse: not imported")]
     [InlineData("", "track_interface {\neth1\n}\ntrack_interface {\neth2\n}", "/sys/class/net/eth1/carrier")]
-    [InlineData("vrrp_sync_group G {\ngroup {\nA\nB\n}\n}", "", "is in an earlier group: B")]
+    [InlineData("vrrp_sync_group G {\ngroup {\nA\nB\n}\n}", "", "already belongs to an earlier group: B")]
     [InlineData("vrrp_instance B {\n}", "", "vrrp_instance B: not imported")]
-    [InlineData("", "authentication auth_type PASS auth_pass geheim", "auth_pass: every datagram")]
+    [InlineData("", "authentication auth_type PASS auth_pass geheim", "auth_pass: all cluster traffic")]
     public async Task Keepalived_settings_are_used_or_listed(string sections, string settings, string expected)
     {
         await File.WriteAllTextAsync(_scratch["keepalived.conf"],

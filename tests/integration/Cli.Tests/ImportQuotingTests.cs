@@ -3,7 +3,7 @@ using YamlDotNet.RepresentationModel;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>A value of a foreign file is the same value in the new one, whatever signs it has and however the file was saved.</summary>
+/// <summary>Tests that imported values reach membership.yaml unchanged, regardless of special characters, byte order marks and line endings.</summary>
 public sealed class ImportQuotingTests : IDisposable
 {
     private const string HeartbeatMain = "bcast eth0\nnode n1 n2\n";
@@ -55,7 +55,7 @@ public sealed class ImportQuotingTests : IDisposable
         var text = await Import("haresources", $"n1 /etc/my:script::first::{word}");
 
         Assert.Equal(word, Second(Yaml(text)["resources"][0]["arguments"]));
-        Assert.DoesNotContain("\\ud83d", text, StringComparison.OrdinalIgnoreCase);   // half a letter is JSON, but no YAML
+        Assert.DoesNotContain("\\ud83d", text, StringComparison.OrdinalIgnoreCase);   // An escaped surrogate is valid in JSON but not in YAML.
     }
 
     [Theory]

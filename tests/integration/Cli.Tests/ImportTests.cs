@@ -6,7 +6,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What becomes of a corosync.conf: a configuration the daemon accepts, and a word about every line that has no counterpart.</summary>
+/// <summary>Tests the corosync.conf import. The daemon must accept the result, and every line without an equivalent must be reported.</summary>
 public sealed class ImportTests : IDisposable
 {
     private const string Three = """
@@ -93,7 +93,7 @@ public sealed class ImportTests : IDisposable
 
             """, run.Output, StringComparison.Ordinal);
         Assert.Contains($"{_scratch["corosync.conf"]}:2: totem.version: ", run.Error, StringComparison.Ordinal);
-        Assert.Contains($"{_scratch["corosync.conf"]}:27: logging.debug: the log goes to standard error", run.Error, StringComparison.Ordinal);
+        Assert.Contains($"{_scratch["corosync.conf"]}:27: logging.debug: membershipd logs to standard error", run.Error, StringComparison.Ordinal);
         Assert.Contains("\n# line 27: logging.debug: ", run.Output, StringComparison.Ordinal);
     }
 
@@ -200,15 +200,15 @@ public sealed class ImportTests : IDisposable
     [InlineData("crypto_cipher: none", "AES-256-GCM")]
     [InlineData("transport: udp", "UDP unicast")]
     [InlineData("secauth: off", "AES-256-GCM")]
-    [InlineData("tokem: 1000", "nothing was made of it")]
-    [InlineData("cluster_uuid: 6f4b", "a cluster is known by its name and its keys")]
-    [InlineData("join: 50", "derived from timing")]
-    [InlineData("link_mode: activ", "\"activ\" is neither passive, active nor rr")]
-    [InlineData("}\nquorum {\n  allow_downscale: 1\n  expected_votes_tracking: 1", "allow_downscale includes it")]
-    [InlineData("}\nquorum {\n  two_node: 1", "there are 3 nodes, and a majority decides")]
-    [InlineData("}\nquorum {\n  expected_votes: 6", "would never be quorum")]
-    [InlineData("}\nquorum {\n  last_man_standing: 1\n  expected_votes_tracking: 1", "it contradicts last_man_standing")]
-    [InlineData("}\nquorum {\n  expected_votes: 1", "two halves could both have quorum")]
+    [InlineData("tokem: 1000", "unknown key, not imported")]
+    [InlineData("cluster_uuid: 6f4b", "a cluster is identified by its name and its keys")]
+    [InlineData("join: 50", "derived from the timing setting")]
+    [InlineData("link_mode: activ", "\"activ\" is not passive, active or rr")]
+    [InlineData("}\nquorum {\n  allow_downscale: 1\n  expected_votes_tracking: 1", "implied by allow_downscale")]
+    [InlineData("}\nquorum {\n  two_node: 1", "there are 3 nodes; majority quorum applies")]
+    [InlineData("}\nquorum {\n  expected_votes: 6", "would not be a quorum")]
+    [InlineData("}\nquorum {\n  last_man_standing: 1\n  expected_votes_tracking: 1", "it conflicts with last_man_standing")]
+    [InlineData("}\nquorum {\n  expected_votes: 1", "two partitions could both have quorum")]
     public async Task What_has_none_is_told_with_its_line(string line, string reason)
     {
         var run = await Import(Three.Replace("version: 2", line, StringComparison.Ordinal));
@@ -218,32 +218,32 @@ public sealed class ImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 10.0.0.2", ":11: mistake: nodelist.node: 10.0.0.2:5405 is the address of another node already")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 0.0.0.0", ":7: mistake: nodelist.node.ring0_addr is 0.0.0.0, the address of every interface")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 10.0.0.2", ":11: error: nodelist.node: 10.0.0.2:5405 is already the address of another node")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 0.0.0.0", ":7: error: nodelist.node.ring0_addr is 0.0.0.0, the wildcard address")]
     [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: fe80::1", "link-local")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: fd00::1", "one is IPv4 and one IPv6")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: no such host", ":7: mistake: nodelist.node.ring0_addr is \"no such host\", neither an address nor a host name")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: localhost", "give it with --address localhost=ADDRESS")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring1_addr: 10.0.0.1", "there is no link that every node has an address on")]
-    [InlineData("nodeid: 2", "nodeid: 1", ":14: mistake: nodelist.node.nodeid: 1 is the id of another node already")]
-    [InlineData("name: b", "name: a", "is called a too")]
-    [InlineData("nodeid: 2", "quorum_votes: many", "quorum_votes is \"many\", not a number from 0 to 1000000")]
-    [InlineData("ring0_addr: 10.0.0.3", "ring0_addr: 127.0.0.3", "127.0.0.3 and 10.0.0.1 are addresses of one link, but one is a loopback address")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 010.0.0.1", "ring0_addr is \"010.0.0.1\", neither an address nor a host name")]
-    [InlineData("name: a", "name: a # alpha", ":8: mistake: nodelist.node.name: \"a # alpha\" (corosync has no comment behind a value)")]
-    [InlineData("cluster_name: web", "cluster_name: web # prod", ":3: mistake: totem.cluster_name: \"web # prod\" (corosync has no comment behind a value)")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: h\nalgorithm: fsplit\n}\n}", "quorum.device.net.algorithm is \"fsplit\", neither ffsplit nor lms")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\n}", "quorum.device.net.host is missing, not the name or address of the witness")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: 010.0.0.9\n}\n}", "quorum.device.net.host is \"010.0.0.9\", not the name")]
-    [InlineData("version: 2", "}\nquorum {\n  auto_tie_breaker: 1\n  auto_tie_breaker_node: 9", "auto_tie_breaker_node is \"9\", neither lowest")]
-    [InlineData("nodelist {", "nodelist", "is neither a section")]
-    [InlineData("version: 2", "version", ":2: mistake: is neither a section, nor")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: fd00::1", "one is IPv4 and the other IPv6")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: no such host", ":7: error: nodelist.node.ring0_addr is \"no such host\", which is neither an IP address nor a host name")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: localhost", "specify the address with --address localhost=ADDRESS")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring1_addr: 10.0.0.1", "no link has an address for every node")]
+    [InlineData("nodeid: 2", "nodeid: 1", ":14: error: nodelist.node.nodeid: 1 is already the id of another node")]
+    [InlineData("name: b", "name: a", "is also named a")]
+    [InlineData("nodeid: 2", "quorum_votes: many", "quorum_votes is \"many\", but must be a number from 0 to 1000000")]
+    [InlineData("ring0_addr: 10.0.0.3", "ring0_addr: 127.0.0.3", "127.0.0.3 and 10.0.0.1 are on the same link, but one is a loopback address")]
+    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 010.0.0.1", "ring0_addr is \"010.0.0.1\", which is neither an IP address nor a host name")]
+    [InlineData("name: a", "name: a # alpha", ":8: error: nodelist.node.name: \"a # alpha\" (corosync does not support comments after a value)")]
+    [InlineData("cluster_name: web", "cluster_name: web # prod", ":3: error: totem.cluster_name: \"web # prod\" (corosync does not support comments after a value)")]
+    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: h\nalgorithm: fsplit\n}\n}", "quorum.device.net.algorithm is \"fsplit\", but must be ffsplit or lms")]
+    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\n}", "quorum.device.net.host is missing, but must be the host name or address of the witness")]
+    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: 010.0.0.9\n}\n}", "quorum.device.net.host is \"010.0.0.9\", but must be the host name")]
+    [InlineData("version: 2", "}\nquorum {\n  auto_tie_breaker: 1\n  auto_tie_breaker_node: 9", "auto_tie_breaker_node is \"9\", but must be lowest")]
+    [InlineData("nodelist {", "nodelist", "the line is not a section header")]
+    [InlineData("version: 2", "version", ":2: error: the line is not a section header, a")]
     [InlineData("version: 2", "version: 2 }", "is never closed|closes a section|")]
     public async Task A_mistake_is_exit_65_with_its_line(string replaced, string by, string problem)
     {
         var run = await Import(Three.Replace(replaced, by, StringComparison.Ordinal));
 
-        if (problem.EndsWith('|')) // taken as a value, as corosync does
+        if (problem.EndsWith('|')) // Like corosync, the importer treats the brace as part of the value.
         {
             Assert.Equal(0, run.ExitCode);
             return;
@@ -263,7 +263,7 @@ public sealed class ImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("{ name: \"alpha.internal.example\", id: 1, links: [\"10.9.9.9:5405\"] }", run.Output, StringComparison.Ordinal);
-        Assert.Contains("names are not looked up later", run.Error, StringComparison.Ordinal);
+        Assert.Contains("the name is not resolved again later", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -305,9 +305,9 @@ public sealed class ImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("heuristics: [\"/bin/ping -q -c 1 www.example.org\", \"/usr/bin/test -f /tmp/test.txt\"]", run.Output, StringComparison.Ordinal);
-        Assert.Contains("exec_test: membershipd sees neither the files of others in /tmp", run.Error, StringComparison.Ordinal);
-        Assert.Contains("exec_odd: it has an argument that is empty, or has blanks", run.Error, StringComparison.Ordinal);
-        Assert.Contains("heuristics.mode: the commands run all the time here", run.Error, StringComparison.Ordinal);
+        Assert.Contains("exec_test: membershipd cannot access home directories or other processes' files in /tmp", run.Error, StringComparison.Ordinal);
+        Assert.Contains("exec_odd: not imported, because an argument is empty or contains a space", run.Error, StringComparison.Ordinal);
+        Assert.Contains("heuristics.mode: sync is treated as on, so the commands run continuously", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -315,8 +315,8 @@ public sealed class ImportTests : IDisposable
     {
         var run = await Import(Three + "logging {\n to_syslog: yes\n debug: off\n}\n");
 
-        Assert.Contains("corosync.conf:23,24: logging.to_syslog, logging.debug: the log goes to standard error", run.Error, StringComparison.Ordinal);
-        Assert.Contains("\n# line 24: logging.debug: the log goes", run.Output, StringComparison.Ordinal);
+        Assert.Contains("corosync.conf:23,24: logging.to_syslog, logging.debug: membershipd logs to standard error", run.Error, StringComparison.Ordinal);
+        Assert.Contains("\n# line 24: logging.debug: membershipd logs", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -325,7 +325,7 @@ public sealed class ImportTests : IDisposable
         var run = await Import(Three.Replace("version: 2", "token: 10000 # ms", StringComparison.Ordinal));
 
         Assert.Contains("MB1606", run.Error, StringComparison.Ordinal);
-        Assert.Contains("1 mistake, the first in line 2: totem.token is \"10000 # ms\"", run.Error, StringComparison.Ordinal);
+        Assert.Contains("1 error, the first in line 2: totem.token is \"10000 # ms\"", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("3000ms", run.Error, StringComparison.Ordinal);
     }
 
@@ -338,11 +338,11 @@ public sealed class ImportTests : IDisposable
         var named = await Import(Old, "--nodes", "n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3", "--cluster", "old");
 
         Assert.Equal(65, refused.ExitCode);
-        Assert.Contains("name them with --nodes", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("specify the nodes with --nodes", refused.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("0 votes", refused.Error, StringComparison.Ordinal);
         Assert.Equal(0, named.ExitCode);
-        Assert.Contains("timing: { token: 1000ms }", named.Output, StringComparison.Ordinal);   // corosync adds the coefficient for nodes of a nodelist only
-        Assert.Contains(":8: totem.interface.bindnetaddr: each node's own addresses are in nodes", named.Error, StringComparison.Ordinal);
+        Assert.Contains("timing: { token: 1000ms }", named.Output, StringComparison.Ordinal);   // Corosync adds token_coefficient only for nodes in a nodelist.
+        Assert.Contains(":8: totem.interface.bindnetaddr: each node's addresses are listed in the nodes section", named.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -399,7 +399,7 @@ public sealed class ImportTests : IDisposable
                 good.Add(configuration.Render(notes));
         }
 
-        Assert.InRange(made, 100, Rounds - 100); // both outcomes are well covered
+        Assert.InRange(made, 100, Rounds - 100); // Both successful and failed imports occur often enough.
         foreach (var text in good)
         {
             await File.WriteAllTextAsync(_scratch["fuzzed.yaml"], text);

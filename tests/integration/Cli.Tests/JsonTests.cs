@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>JSON output: documented fields with documented types, for every reading command.</summary>
+/// <summary>Tests that the JSON output of the read-only commands has the documented fields and types.</summary>
 public sealed class JsonTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) =>

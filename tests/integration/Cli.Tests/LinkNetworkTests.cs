@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>One link is one network: what this machine can tell of it, and who is told.</summary>
+/// <summary>Tests the warning for a link whose addresses lie in different networks, as seen from the local host's interfaces.</summary>
 public sealed class LinkNetworkTests : IDisposable
 {
     private static readonly LocalAddress[] Own =
@@ -20,11 +20,11 @@ public sealed class LinkNetworkTests : IDisposable
     [Theory]
     [InlineData("10.0.0.1", "10.0.0.2", false)]
     [InlineData("192.168.1.1", "10.0.0.2", true)]
-    [InlineData("192.168.1.7", "10.0.0.2", true)]       // neither is this machine
-    [InlineData("10.0.0.1", "172.16.0.2", false)]       // two networks on one cable
-    [InlineData("10.0.0.9", "10.0.0.2", false)]         // two cables in one network
-    [InlineData("10.0.0.1", "10.20.0.2", false)]        // behind a router
-    [InlineData("10.0.0.1", "172.16.5.2", true)]        // in the larger network too, but the smaller one is the way
+    [InlineData("192.168.1.7", "10.0.0.2", true)]       // Neither address belongs to this host.
+    [InlineData("10.0.0.1", "172.16.0.2", false)]       // Two subnets share one interface.
+    [InlineData("10.0.0.9", "10.0.0.2", false)]         // Two interfaces share one subnet.
+    [InlineData("10.0.0.1", "10.20.0.2", false)]        // The second address is behind a router.
+    [InlineData("10.0.0.1", "172.16.5.2", true)]        // Both 172.16 subnets match, and the longest prefix wins.
     [InlineData("fd00:1::1", "fd00:1::2", false)]
     public void A_link_over_two_cables_is_named(string first, string second, bool isMixed)
     {
@@ -41,6 +41,6 @@ public sealed class LinkNetworkTests : IDisposable
             "config", "init", "--cluster", "web", "--nodes", "n1=10.0.0.1+192.168.1.1,n2=10.0.0.2+10.0.0.3", "--out", _scratch.Folder);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Contains("warning: link B lies in two networks: this machine has 192.168.1.1 of n1 on eth1, and 10.0.0.3 of n2 on eth0", run.Error, StringComparison.Ordinal);
+        Assert.Contains("warning: link B spans two networks: this host reaches 192.168.1.1 (n1) through eth1, but 10.0.0.3 (n2) through eth0", run.Error, StringComparison.Ordinal);
     }
 }

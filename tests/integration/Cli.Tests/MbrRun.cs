@@ -5,20 +5,20 @@ using Membership.Cli.Text;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>One finished run of <c>mbr</c> inside the test's process.</summary>
+/// <summary>The exit code and captured output of an <c>mbr</c> command that ran inside the test process.</summary>
 internal sealed record MbrRun(int ExitCode, string Output, string Error)
 {
-    /// <summary>Standard output as one JSON object.</summary>
+    /// <summary>Standard output, parsed as a single JSON object.</summary>
     public JsonElement Json => JsonDocument.Parse(Output).RootElement;
 
-    /// <summary>Standard output as one JSON object a line.</summary>
+    /// <summary>Standard output, parsed as one JSON object per line.</summary>
     public IReadOnlyList<JsonElement> JsonLines =>
         [.. Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement)];
 
-    /// <summary>Runs the command line against the given daemons, as the real program would, with captured output.</summary>
+    /// <summary>Runs an <c>mbr</c> command line against the given daemons with the default setup, and captures its output.</summary>
     public static Task<MbrRun> Of(Run.IDaemonConnector daemons, params string[] arguments) => With(new MbrSetup(daemons), arguments);
 
-    /// <summary>Runs the command line in the given surroundings.</summary>
+    /// <summary>Runs an <c>mbr</c> command line with the given setup, and captures its output.</summary>
     public static async Task<MbrRun> With(MbrSetup setup, params string[] arguments)
     {
         using var input = new MemoryStream(setup.Input ?? Encoding.UTF8.GetBytes(setup.Typed ?? ""));
@@ -38,44 +38,44 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
         };
         var exitCode = await HeartbeatPrograms.RunAsync(setup.StartedAs, arguments, host, stop.Token);
         var run = new MbrRun(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
-        Assert.DoesNotMatch(@"\{[a-z]+\}", run.Error);   // a place in a sentence of the catalogue that nobody has filled
+        Assert.DoesNotMatch(@"\{[a-z]+\}", run.Error);   // Catches unfilled placeholders in error catalogue messages.
         return run;
     }
 }
 
-/// <summary>What surrounds a run: the daemons that can be reached, the terminal, environment variables, standard input.</summary>
+/// <summary>The environment of an <c>mbr</c> run: reachable daemons, terminal, environment variables and standard input.</summary>
 internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
 {
-    /// <summary>The name of the program, or of a link to it.</summary>
+    /// <summary>The name under which the program is invoked: <c>mbr</c>, or the name of a symbolic link to it.</summary>
     public string StartedAs { get; init; } = "mbr";
 
     public Terminal Terminal { get; init; } = Terminal.Plain;
 
     public Dictionary<string, string> Environment { get; init; } = [];
 
-    /// <summary>Standard input; null is a terminal.</summary>
+    /// <summary>The bytes of redirected standard input, or null if standard input is a terminal.</summary>
     public byte[]? Input { get; init; }
 
-    /// <summary>What the operator types where standard input is a terminal.</summary>
+    /// <summary>The text that the operator types when standard input is a terminal.</summary>
     public string? Typed { get; init; }
 
-    /// <summary>Standard error is a terminal.</summary>
+    /// <summary>Whether standard error is a terminal.</summary>
     public bool ErrorIsWatched { get; init; }
 
     public string ProgramFolder { get; init; } = "/nonexistent";
 
-    /// <summary>What an import finds on this machine.</summary>
+    /// <summary>The local host's name, addresses and files, as <c>mbr config import</c> sees them.</summary>
     public LocalHost Machine { get; init; } = LocalHost.Unknown;
 
     public TimeProvider Time { get; init; } = new StoppedClock();
 
     public CancellationToken Cancellation { get; init; }
 
-    /// <summary>The operator interrupts the command once it has written so many lines; 0: never.</summary>
+    /// <summary>Simulates Ctrl+C after the command has written this many lines. 0 disables the interruption.</summary>
     public int InterruptAfterLines { get; init; }
 }
 
-/// <summary>Cancels when so many lines were written.</summary>
+/// <summary>An output stream that cancels the command once the given number of lines has been written.</summary>
 internal sealed class InterruptingStream(int lines, CancellationTokenSource stop) : MemoryStream
 {
     private int _written;
@@ -88,7 +88,7 @@ internal sealed class InterruptingStream(int lines, CancellationTokenSource stop
     }
 }
 
-/// <summary>A clock whose hands stand still, so that ages on screens are the same on every machine; timers run as ever.</summary>
+/// <summary>A clock that never advances, so that the ages shown on screens are deterministic. Timers still run in real time.</summary>
 internal sealed class StoppedClock : TimeProvider
 {
     public override long GetTimestamp() => 0;

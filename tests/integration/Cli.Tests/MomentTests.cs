@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Times on the command line. The local zone is Central European, and it is Saturday, 2026-12-26 12:00 there.</summary>
+/// <summary>Tests the parsing of time arguments. The test clock shows Saturday, 2026-12-26 12:00 in the Central European time zone.</summary>
 public sealed class MomentTests
 {
     private const string Noon = "2026-12-26T11:00:00Z";
@@ -81,13 +81,13 @@ public sealed class MomentTests
     [InlineData("2026-12-20 10:00 +25:00")]
     [InlineData("2026-12-20 10:00 UTC +01:00")]
     [InlineData("2026-12-20 10:00 Nowhere/Land")]
-    [InlineData("2026-03-29 02:30")]   // skipped by daylight saving time
-    [InlineData("2026-10-25 02:30")]   // occurs twice
+    [InlineData("2026-03-29 02:30")]   // This time is skipped when daylight saving time starts.
+    [InlineData("2026-10-25 02:30")]   // This time occurs twice when daylight saving time ends.
     public void Unreadable_or_ambiguous_text_is_a_usage_error(string text) =>
         Assert.Equal(ExitCode.Usage, Assert.Throws<CliException>(() => Read(text)).Entry.ExitCode);
 
     [Theory]
-    [InlineData("23:00", "2026-10-25T11:00:00Z", "2026-10-24T21:00:00Z")]   // the offset has changed since
+    [InlineData("23:00", "2026-10-25T11:00:00Z", "2026-10-24T21:00:00Z")]   // The UTC offset changed between that time and now.
     [InlineData("Dec 31 23:00:00", "2027-01-02T11:00:00Z", "2026-12-31T22:00:00Z")]
     public void A_partial_time_is_completed_from_the_past(string text, string now, string expected) =>
         Assert.Equal(Instant(expected), Read(text, now));

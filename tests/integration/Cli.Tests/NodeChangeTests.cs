@@ -1,6 +1,6 @@
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr node add</c> and <c>mbr node remove</c> on real files, judged by the daemon's own check.</summary>
+/// <summary>Tests <c>mbr node add</c> and <c>mbr node remove</c> on real files, validated by the daemon's configuration check.</summary>
 public sealed class NodeChangeTests : IDisposable
 {
     private const string Three = """
@@ -28,7 +28,7 @@ public sealed class NodeChangeTests : IDisposable
 
     private Task<string> Read() => System.IO.File.ReadAllTextAsync(File);
 
-    // A check that says yes, for what the check does not decide.
+    // Writes a fake daemon whose configuration check always passes, for tests that do not depend on the real check.
     private async Task<string> Agreeing(string more = "")
     {
         await System.IO.File.WriteAllTextAsync(_scratch["yes"], $$"""
@@ -55,8 +55,8 @@ public sealed class NodeChangeTests : IDisposable
             next:
               1. copy {File} to n1 n2 n3 n4
               2. copy the key file web.key to n4 as well, with mode 0600
-              3. start membershipd on n4, before the next step: if it does not run then, the loss of any other node stops the cluster
-              4. once, on any node: mbr config reload
+              3. start membershipd on n4 before the next step: if it is not running by then, the cluster loses quorum when any other node fails
+              4. run once, on any node: mbr config reload
 
             """, run.Output);
     }
@@ -69,18 +69,18 @@ public sealed class NodeChangeTests : IDisposable
         var run = await Type(await Agreeing(), "node remove 3 --json", File);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: it is for no other machine\n", await Read(), StringComparison.Ordinal);
+        Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await Read(), StringComparison.Ordinal);
         Assert.Equal("n3", run.Json.GetProperty("removed").GetProperty("name").GetString());
         Assert.Equal(
-            [$"copy {File} to n1 n2 n3", "once, on any node: mbr config reload", "then stop n3, which counts no more: systemctl disable --now membershipd"],
+            [$"copy {File} to n1 n2 n3", "run once, on any node: mbr config reload", "then stop n3, which no longer has a vote: systemctl disable --now membershipd"],
             run.Json.GetProperty("next").EnumerateArray().Select(static step => step.GetString()));
     }
 
     [Theory]
     [InlineData("node add n1 10.0.0.3 fd00::4 --id 2",
-        "nodes[3].name is n1, the name of the node in line 4. Give each node its own name. nodes[3].id is 2, the id of the node in line 5. Give each node its own id. " +
-        "nodes[3].links[0] is 10.0.0.3:5405, already used in line 6.")]
-    [InlineData("node remove n3", "resources[0].only[0] is n3, not a node")]
+        "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
+        "nodes[3].links[0] is 10.0.0.3:5405, which is already used on line 6.")]
+    [InlineData("node remove n3", "resources[0].only[0] is n3, which is not a configured node")]
     public async Task What_the_daemon_would_refuse_is_refused_in_its_words_and_nothing_is_written(string line, string sentence)
     {
         const string WithResource = Three + "resources:\n  - { name: db, type: process, command: [/x], only: [n3] }\n";
@@ -89,7 +89,7 @@ public sealed class NodeChangeTests : IDisposable
         var run = await Run(line);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1608 {File} is unchanged, because it would be wrong: {sentence}", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"MB1608 {File} was not changed, because the result would be invalid: {sentence}", run.Error, StringComparison.Ordinal);
         Assert.Equal(WithResource, await Read());
         Assert.Equal([File], Directory.GetFiles(_scratch.Folder));
     }
@@ -103,17 +103,17 @@ public sealed class NodeChangeTests : IDisposable
         var run = await Type(daemon, "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1607 {File} cannot be changed: it has mistakes already: quorom is no option\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"MB1607 cannot edit {File}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("node add n4 10.0.0.4", 64, "MB1017 n4 cannot be added: 1 address given, and the cluster has 2 links")]
+    [InlineData("node add n4 10.0.0.4", 64, "MB1017 n4 cannot be added: 1 address given, but the cluster has 2 links")]
     [InlineData("node add n4 10.0.0.4 host4", 64, "\"host4\" is not an address")]
     [InlineData("node add n4 10.4 fd00::4", 64, "\"10.4\" is not an address")]
     [InlineData("node add ../n4 10.0.0.4 fd00::4", 64, "MB1009")]
     [InlineData("node add n4 10.0.0.4 fd00::4 --id 0", 64, "MB1004")]
     [InlineData("node add n4 10.0.0.4 fd00::4 --votes 1000001", 64, "MB1004")]
-    [InlineData("node remove n9", 4, "MB1013 there is no node n9; there are n1, n2, n3")]
+    [InlineData("node remove n9", 4, "MB1013 node n9 not found; known nodes: n1, n2, n3")]
     public async Task A_wrong_command_line_says_what_is_wrong(string line, int exitCode, string text)
     {
         await Write(Three);
@@ -133,7 +133,7 @@ public sealed class NodeChangeTests : IDisposable
         var guessed = await Type(daemon, "node add n4 10.0.0.4 [fd00::4]", File);
         var said = await Type(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", File);
 
-        Assert.Contains("different ports on link A (5405, 5407); write 10.0.0.4:5405, or another", guessed.Error, StringComparison.Ordinal);
+        Assert.Contains("different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", guessed.Error, StringComparison.Ordinal);
         Assert.Equal(0, said.ExitCode);
         Assert.Contains("[\"10.0.0.4:5408\", \"[fd00::4]:5409\"]", await Read(), StringComparison.Ordinal);
     }
@@ -145,7 +145,7 @@ public sealed class NodeChangeTests : IDisposable
 
         var run = await Type(await Agreeing(), "node remove n2 --dry-run", File);
 
-        Assert.Equal("   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: it is for no other machine\n", run.Output);
+        Assert.Equal("   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n", run.Output);
         Assert.Equal(Three, await Read());
     }
 
@@ -166,7 +166,7 @@ public sealed class NodeChangeTests : IDisposable
         Assert.Equal(text + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\r\n", System.Text.Encoding.UTF8.GetString(bytes));
     }
 
-    [RootFact("gives the file to another user")]
+    [RootFact("changes the owner of the file")]
     public async Task The_owner_of_the_file_stays()
     {
         await Write(Three);
@@ -188,7 +188,7 @@ public sealed class NodeChangeTests : IDisposable
         Assert.Equal(75, run.ExitCode);
         Assert.Contains("MB1609", run.Error, StringComparison.Ordinal);
         Assert.Equal(Three + "# mine\n", await Read());
-        Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // the file and the check
+        Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // Only the configuration file and the fake daemon remain.
     }
 
     [Fact]
@@ -198,8 +198,8 @@ public sealed class NodeChangeTests : IDisposable
 
         var run = await Type(await Agreeing(), "node add n4 10.0.0.4 fd00::4", File);
 
-        Assert.Contains("copy tls/ca.pem to n4, and give it tls/node.pem and tls/node.key of its own: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n", run.Output, StringComparison.Ordinal);
-        Assert.Contains("copy w/ca.pem to n4, and give it w/node.pem and w/node.key of its own: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n", run.Output, StringComparison.Ordinal);
+        Assert.Contains("copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n", run.Output, StringComparison.Ordinal);
+        Assert.Contains("copy w/ca.pem to n4, and issue its own w/node.pem and w/node.key: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -208,6 +208,6 @@ public sealed class NodeChangeTests : IDisposable
         await System.IO.File.WriteAllBytesAsync(_scratch["latin"], [0x63, 0xe9, 0x0a]);
 
         Assert.Contains("MB1603", (await Run("node remove n1")).Error, StringComparison.Ordinal);
-        Assert.Contains("it is not UTF-8", (await Type(SourceTree.Daemon, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
+        Assert.Contains("it is not valid UTF-8", (await Type(SourceTree.Daemon, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
     }
 }

@@ -4,7 +4,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The list of nodes as people write it: a new node looks like the others, and nothing else changes by a character.</summary>
+/// <summary>Tests editing of hand-written node lists. A new node is formatted like the existing nodes, and no other character changes.</summary>
 public class NodeListTests
 {
     private const string Head = "# by hand\ncluster: web   # ours\nkey_file: 'web.key'\n";
@@ -19,7 +19,7 @@ public class NodeListTests
         return list.WithoutNode(list.Listed.Single(node => node.Name == name));
     }
 
-    /// <summary>Layouts, each with the lines that a third node adds behind the mark §.</summary>
+    /// <summary>YAML layouts of a node list. The text between the two § marks is what adding a third node must insert.</summary>
     public static TheoryData<string> Layouts =>
     [
         "nodes:\n  - { name: \"n1\", id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: \"n2\", id: 2, links: [\"10.0.0.2:5405\"] }\n§  - { name: \"n3\", id: 3, links: [\"10.0.0.3:5405\"] }\n§",
@@ -91,7 +91,7 @@ public class NodeListTests
         var three = Add(Two, Node("n3", 3, "10.0.0.3:1"));
 
         Assert.Equal(Two + "\n  - { name: n3, id: 3, links: [\"10.0.0.3:1\"] }", three);
-        Assert.Equal(Two + "\n  # id 3 was n3: it is for no other machine", Remove(three, "n3"));
+        Assert.Equal(Two + "\n  # id 3 was n3: do not reuse it for another node", Remove(three, "n3"));
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public class NodeListTests
     [InlineData("nodes: [", "line")]
     [InlineData("cluster: web\n", "it has no list of nodes")]
     [InlineData("", "line 1 is not valid YAML")]
-    [InlineData("- a\n", "it is no map")]
+    [InlineData("- a\n", "its top level is not a YAML mapping")]
     [InlineData("nodes: []\n", "its list of nodes is empty")]
     [InlineData("nodes:\n  - n1\n", "line 2 is not a node")]
     [InlineData("a: &x 1\nb: *x\nnodes:\n  - { name: n1, id: 1, links: [] }\n", "line 2 is not valid YAML")]

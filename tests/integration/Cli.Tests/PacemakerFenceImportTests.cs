@@ -2,7 +2,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The import of Pacemaker's configuration never guesses: it uses a setting, lists it as not imported, or stops.</summary>
+/// <summary>Tests that the Pacemaker fencing import never guesses: it imports a setting, reports it as not imported, or fails.</summary>
 public sealed class PacemakerFenceImportTests : IDisposable
 {
     private const string Named = "name: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2";
@@ -56,40 +56,40 @@ public sealed class PacemakerFenceImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Equal([first, second], Devices(run));
-        Assert.Equal(first.Length == 0, run.Error.Contains("decide: node n1: has no fence device", StringComparison.Ordinal));
-        Assert.Equal(second.Length == 0, run.Error.Contains("decide: node n2: has no fence device", StringComparison.Ordinal));
+        Assert.Equal(first.Length == 0, run.Error.Contains("action needed: node n1: has no fence device", StringComparison.Ordinal));
+        Assert.Equal(second.Length == 0, run.Error.Contains("action needed: node n2: has no fence device", StringComparison.Ordinal));
     }
 
     [Theory]
-    [InlineData(Pdu + "port=3", "no pcmk_host_list says which machine it belongs to")]
+    [InlineData(Pdu + "port=3", "has no pcmk_host_list to identify that host")]
     [InlineData(Pdu + "port=vm-a\nlocation l pdu rule -inf: #uname eq n2", "a location constraint keeps it off n2")]
     [InlineData(Pdu + "port=n1\nlocation l pdu -inf: n2", "add pcmk_host_list=NODE")]
     [InlineData(Pdu + "port=n1\nfencing_topology n2: pdu", "add pcmk_host_list=NODE")]
     [InlineData(Pdu + "port=n1 pcmk_host_list=n2", "the name of another node")]
-    [InlineData(Pdu + "port=3 pcmk_host_list=\"n1 n2\"", "always switches the same machine, but is listed for n1 and n2")]
-    [InlineData(Pdu + "port=3 pcmk_host_map=n1:4", "it has the fixed plug 3")]
-    [InlineData(Pdu + "pcmk_host_argument=none", "no pcmk_host_list says")]
+    [InlineData(Pdu + "port=3 pcmk_host_list=\"n1 n2\"", "always controls the same host, but is listed for n1 and n2")]
+    [InlineData(Pdu + "port=3 pcmk_host_map=n1:4", "the fixed plug 3 conflicts")]
+    [InlineData(Pdu + "pcmk_host_argument=none", "no pcmk_host_list to identify")]
     [InlineData(Pdu + "pcmk_host_map=\"n1:1,2;n2:2\"", "n1 and n2 have the same address and plug")]
-    [InlineData(Pdu + "pcmk_host_map=n1:1,n2:2", "write NODE:PLUG;NODE:PLUG")]
-    [InlineData(Pdu + "pcmk_host_map=\"n1.a.org:1;n1.b.org:1\"", "both n1.a.org and n1.b.org could mean the node n1")]
-    [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_map=\"n1:1;n2:2\"", "always switches the same machine")]
+    [InlineData(Pdu + "pcmk_host_map=n1:1,n2:2", "use NODE:PLUG;NODE:PLUG")]
+    [InlineData(Pdu + "pcmk_host_map=\"n1.a.org:1;n1.b.org:1\"", "both n1.a.org and n1.b.org could refer to the node n1")]
+    [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_map=\"n1:1;n2:2\"", "always controls the same host")]
     [InlineData(
         "primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_list=n1\nprimitive b stonith:fence_ilo4 params ipaddr=10.0.9.1 "
             + "pcmk_host_list=n2",
         "n1 and n2 have the same address and plug")]
-    [InlineData(Mapped + Second + "fencing_topology node-1: pdu,pdu2", "one of its devices alone would count as power-off")]
+    [InlineData(Mapped + Second + "fencing_topology node-1: pdu,pdu2", "would count as fenced when only one of its devices is off")]
     [InlineData(Mapped + "\nfencing_topology n1: pdu,gone", "a device that is not in the file")]
-    [InlineData(Mapped + "\nfencing_topology pattern:( pdu", "its pattern cannot be evaluated")]
+    [InlineData(Mapped + "\nfencing_topology pattern:( pdu", "the level's pattern cannot be evaluated")]
     [InlineData(Mapped + "\n" + Mapped, "another device has the same id")]
     [InlineData(Mapped + "ip=10.0.9.9", "ip is set to different values")]
-    [InlineData(Mapped + "params rule #uname eq n1 ip=10.0.9.9", "its settings have a rule")]
-    [InlineData(Mapped + "login=\"ha password=geheim", "a quote is never closed")]
+    [InlineData(Mapped + "params rule #uname eq n1 ip=10.0.9.9", "its settings contain a rule")]
+    [InlineData(Mapped + "login=\"ha password=geheim", "the line has an unclosed quote")]
     [InlineData(Mapped + "password=very geheim", "a word that is not NAME=VALUE")]
     [InlineData(Mapped + "password=\"******\"", "password is masked or a placeholder")]
     [InlineData(Mapped + "passwd=lrm://", "password is masked or a placeholder")]
     [InlineData(Mapped + "community=XXXXXX", "community is masked or a placeholder")]
     [InlineData(Mapped + "username=\"{{ user }}\"", "username is masked or a placeholder")]
-    [InlineData(Mapped + "pcmk_off_timeout=soon", "pcmk_off_timeout is not a duration")]
+    [InlineData(Mapped + "pcmk_off_timeout=soon", "pcmk_off_timeout is not a valid duration")]
     [InlineData("primitive a stonith:external/ipmi params hostname=n1 ipaddr=10.0.9.1 passwd=/etc/pw passwd_method=file",
         "with passwd_method")]
     [InlineData("Cluster Name: web\nStonith Devices:\n Resource: pdu (class=stonith type=fence_apc)", "pcs cluster cib")]
@@ -155,7 +155,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         [
             "primitive db (ocf:heartbeat:pgsql)", "group site", "colocation together", "rsc_defaults resource-stickiness",
                 "property no-quorum-policy",
-            "node n3: not imported", "not imported for n3", "its attributes are not imported: standby",
+            "node n3: not imported", "not imported for n3", "the node's attributes are not imported: standby",
                 "pcmk_reboot_retries, method, op monitor",
         ];
 
@@ -207,7 +207,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
 
         Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].Fence[0][0].Parameters);
-        Assert.Contains(notes, static note => note.Text.EndsWith("has no such parameter: rechecks", StringComparison.Ordinal));
+        Assert.Contains(notes, static note => note.Text.EndsWith("does not support them: rechecks", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -249,7 +249,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         return await MbrRun.With(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
     }
 
-    // The levels of each node, without the outer brackets.
+    // Returns the fencing levels of each node in the imported configuration, without the outer brackets.
     private static List<string> Devices(MbrRun run) =>
     [
         .. run.Output.Split('\n').Where(static line => line.StartsWith("  - { name:", StringComparison.Ordinal))

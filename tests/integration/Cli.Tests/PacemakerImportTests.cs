@@ -2,7 +2,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What becomes of pacemaker's stonith resources, beside a corosync.conf: the power devices of the nodes.</summary>
+/// <summary>Tests that Pacemaker's STONITH resources, imported together with a corosync.conf, become the nodes' fence devices.</summary>
 public sealed class PacemakerImportTests : IDisposable
 {
     private const string Corosync = """
@@ -82,18 +82,18 @@ public sealed class PacemakerImportTests : IDisposable
         Assert.Contains($"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: \"fence-1.secret\" }}, [{Supplies}]] }}", text, StringComparison.Ordinal);
         Assert.Contains("id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"4\"", text, StringComparison.Ordinal);
         Assert.Equal(("geheim\n", NewFile.SecretMode), (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
-        Assert.Contains("stonith:fence_scsi disks: left out, because it does not make certain that a machine is off: it takes away disks", run.Error, StringComparison.Ordinal);
-        Assert.Contains("stonith:fence_ipmilan board: its delay is left out", run.Error, StringComparison.Ordinal);
+        Assert.Contains("stonith:fence_scsi disks: not imported, because it does not guarantee that the node is powered off: it only revokes disk access", run.Error, StringComparison.Ordinal);
+        Assert.Contains("stonith:fence_ipmilan board: its delay is not imported", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("primitive a stonith:external/ipmi params hostname=n2 ipaddr=10.0.9.2 userid=ha passwd=x interface=lanplus\nproperty o: stonith-enabled=false", "stonith-enabled is false: pacemaker did not use its devices")]
-    [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.2", "no pcmk_host_list says which machine it belongs to")]
-    [InlineData("primitive a stonith:fence_ours params ip=10.0.9.2", "nobody here knows whether it cuts the power of a machine")]
-    [InlineData("primitive a stonith:fence_apc params ip=10.0.9.2\nfencing_topology n7: a", "it is for no node of the corosync.conf by its name")]
-    [InlineData("primitive db ocf:heartbeat:pgsql", "there is no stonith resource")]
-    [InlineData("<cib><configuration>", "the file is no whole cib.xml")]
+    [InlineData("primitive a stonith:external/ipmi params hostname=n2 ipaddr=10.0.9.2 userid=ha passwd=x interface=lanplus\nproperty o: stonith-enabled=false", "stonith-enabled is false: Pacemaker did not use its fence devices")]
+    [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.2", "has no pcmk_host_list to identify that host")]
+    [InlineData("primitive a stonith:fence_ours params ip=10.0.9.2", "this fence agent is unknown and may not power off the node")]
+    [InlineData("primitive a stonith:fence_apc params ip=10.0.9.2\nfencing_topology n7: a", "the level matches no node in corosync.conf by name")]
+    [InlineData("primitive db ocf:heartbeat:pgsql", "the Pacemaker configuration has no stonith resource")]
+    [InlineData("<cib><configuration>", "the file is not a complete, well-formed cib.xml")]
     public async Task What_has_no_counterpart_is_told(string pacemaker, string expected) =>
         Assert.Contains(expected, (await ImportAsync(pacemaker)).Error, StringComparison.Ordinal);
 }

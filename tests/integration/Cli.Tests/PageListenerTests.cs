@@ -6,7 +6,7 @@ using Membership.Daemon.Telemetry;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The HTTP server of <c>mbr page</c>, which every local user can reach.</summary>
+/// <summary>Tests the HTTP server of <c>mbr page</c>. Every local user can connect to it, so it must withstand invalid requests.</summary>
 public sealed class PageListenerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _stop = new(TimeSpan.FromMinutes(1));

@@ -5,10 +5,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr page</c>: who may see it, and that it does what it has shown, or nothing.</summary>
+/// <summary>Tests the access control of <c>mbr page</c>, and that the page applies either exactly the previewed change or nothing.</summary>
 public sealed class PageTests
 {
-    private const string Secret = "the one of the page";
+    private const string Secret = "placeholder for the valid access token";
 
     private readonly ResourceTable _table = new()
     {
@@ -21,7 +21,7 @@ public sealed class PageTests
 
     [Theory]
     [InlineData("", Secret, null, null, HttpStatusCode.OK)]
-    [InlineData("", null, null, null, HttpStatusCode.OK)]                               // the empty page, which asks for the rest with the secret
+    [InlineData("", null, null, null, HttpStatusCode.OK)]                               // The empty page needs no token. It uses the token to fetch the data.
     [InlineData("history", null, null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", "wrong", null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", Secret, null, null, HttpStatusCode.OK)]

@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The daemon's list of problems as operators and scripts read it.</summary>
+/// <summary>Tests how <c>mbr</c> presents the daemon's problem list to operators and scripts.</summary>
 public sealed class ProblemTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.Of(FakeConnector.To(new FakeDaemon { Status = status }), arguments);
@@ -55,7 +55,7 @@ public sealed class ProblemTests
 
         Assert.Contains("\n   hidden: node-lost:n3 until 14:03, link-down:B:n2-n4 until 2026-01-03 18:03\n\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("was stopped", run.Output, StringComparison.Ordinal);
-        Assert.StartsWith(" ● nothing is wrong but for what is hidden\n", list.Output, StringComparison.Ordinal);
+        Assert.StartsWith(" ● no problems except hidden ones\n", list.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -122,9 +122,9 @@ public sealed class ProblemTests
         var json = await MbrRun.Of(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--json");
         var shown = await MbrRun.Of(FakeConnector.To(daemon), "problem", "show", "node-lost:n3");
 
-        Assert.Equal("node-lost:n3 is hidden until 14:03 (mbr problem show node-lost:n3 ends that)\n", hidden.Output);
+        Assert.Equal("node-lost:n3 is hidden until 14:03 (undo with mbr problem show node-lost:n3)\n", hidden.Output);
         Assert.Equal(8 * 3600_000, json.Json.GetProperty("hidden_ms").GetInt64());
-        Assert.Equal("node-lost:n3 counts\n", shown.Output);
+        Assert.Equal("node-lost:n3 is not hidden\n", shown.Output);
         Assert.Equal([2 * 3600_000, 8 * 3600_000, 0], daemon.Requests.Cast<HideProblemRequest>().Select(static request => request.ForMs));
     }
 
@@ -181,7 +181,7 @@ public sealed class ProblemTests
         var hidden = await Run(status, "check", "problems");
 
         Assert.Equal((2, 0), (minority.ExitCode, hidden.ExitCode));
-        Assert.Equal("PROBLEMS OK - nothing is wrong (1 hidden) | problems=0 critical=0 hidden=1\n", hidden.Output);
+        Assert.Equal("PROBLEMS OK - no problems (1 hidden) | problems=0 critical=0 hidden=1\n", hidden.Output);
     }
 
     [Fact]
@@ -204,7 +204,7 @@ public sealed class ProblemTests
         status.Problems[0].Text = "n3 was stopped 5 s ago.";
         status.Problems.RemoveAt(1);
 
-        Assert.Equal(["over: Link B between n2 and n4 is down."], changes.Update(ProblemList.FromStatus(status)));
+        Assert.Equal(["resolved: Link B between n2 and n4 is down."], changes.Update(ProblemList.FromStatus(status)));
         Assert.Empty(changes.Update(ProblemList.FromStatus(status)));
     }
 

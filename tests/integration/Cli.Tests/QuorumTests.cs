@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Who may act and why, what an operator changes about it, and how a node is stopped.</summary>
+/// <summary>Tests the <c>mbr quorum</c> commands, which show the quorum state and change votes, and <c>mbr node stop</c>.</summary>
 public sealed class QuorumTests
 {
     private static Quorum Verdict(bool quorate, ulong revision = 1) => new()
@@ -55,9 +55,9 @@ public sealed class QuorumTests
     }
 
     [Theory]
-    [InlineData(2100, 0, "exclusive: nobody outside this view may act for another 2.1s, renewed while the ring runs")]
-    [InlineData(2100, 1300, "not exclusive for another 1.3s: who was in an earlier view may not know yet that it is over")]
-    [InlineData(0, 0, "not exclusive: what this daemon knows of its ring has run out, others may have gone on without it")]
+    [InlineData(2100, 0, "exclusive: no node outside this view can act for another 2.1s, renewed while the ring is running")]
+    [InlineData(2100, 1300, "not exclusive for another 1.3s: members of an earlier view may still hold a lease")]
+    [InlineData(0, 0, "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it")]
     public async Task Status_says_whether_nobody_else_may_act(long forMs, long inMs, string expected)
     {
         var verdict = Verdict(true);
@@ -79,7 +79,7 @@ public sealed class QuorumTests
 
         var run = await Run(Daemon(verdict), "quorum", "status");
 
-        Assert.Contains("not exclusive at any time", run.Output, StringComparison.Ordinal);
+        Assert.Contains("never exclusive", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,9 +96,9 @@ public sealed class QuorumTests
         Assert.StartsWith("""
              ✖ NOT QUORATE   1/3 votes (need 2)   mode majority   view 42 (1.2a.9f3c51d0)   epoch 7
              │ 1 of 3 votes, need 2; n2 and n3 are missing
-             │ the reports of the members of this view are still under way.
-             │ in force: waiting-for-all
-             │ witness 192.0.2.9:5403 (ffsplit, 1 vote) no session: connection refused
+             │ still waiting for the quorum reports of this view's members.
+             │ active flags: waiting-for-all
+             │ witness 192.0.2.9:5403 (ffsplit, 1 vote) not connected: connection refused
              └ next: mbr status · mbr link matrix · mbr quorum cancel-wait-for-all, but only when the missing nodes are certainly down
 
             """, run.Output, StringComparison.Ordinal);
@@ -180,7 +180,7 @@ public sealed class QuorumTests
         var run = await Run(daemon, "quorum", "set-votes", "n\e9", "3");
 
         Assert.Equal(4, run.ExitCode);
-        Assert.StartsWith("MB1013 there is no node n\\x1b9; there are n1, n2, n3\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1013 node n\\x1b9 not found; known nodes: n1, n2, n3\n", run.Error, StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
     }
 
@@ -192,7 +192,7 @@ public sealed class QuorumTests
         var expected = await Run(daemon, "quorum", "set-expected", "5");
         var cancelled = await Run(daemon, "quorum", "cancel-wait-for-all", "--json");
 
-        Assert.Equal("5 votes are expected now, 3 are needed\n", expected.Output);
+        Assert.Equal("expected votes set to 5; quorum needs 3\n", expected.Output);
         Assert.Equal("""{"cancelled":true}""" + "\n", cancelled.Output);
         Assert.Equal([new SetExpectedVotesRequest { Votes = 5 }, new CancelWaitForAllRequest()], daemon.Requests);
     }
@@ -281,7 +281,7 @@ public sealed class QuorumTests
 
         var run = await MbrRun.Of(FakeConnector.To(here).Add("/n3.sock", there), "node", "stop", "n3", "--at", "/n3.sock");
 
-        Assert.Equal("n3 has left the cluster and ended\n", run.Output);
+        Assert.Equal("n3 has left the cluster and its daemon has stopped\n", run.Output);
         Assert.Empty(here.Requests);
         Assert.Single(there.Requests);
     }
@@ -294,7 +294,7 @@ public sealed class QuorumTests
         var run = await Run(daemon, "node", "stop", "n3");
 
         Assert.Equal(64, run.ExitCode);
-        Assert.Contains("MB1015 the daemon at /run/membership/api.sock is that of n2, not of n3", run.Error, StringComparison.Ordinal);
+        Assert.Contains("MB1015 the daemon at /run/membership/api.sock belongs to n2, not to n3", run.Error, StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
     }
 
@@ -308,7 +308,7 @@ public sealed class QuorumTests
         var stayed = await MbrRun.With(new MbrSetup(FakeConnector.To(stays)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
 
         Assert.Equal(6, stayed.ExitCode);
-        Assert.Contains("MB1308 n2 was asked to leave and is still there after 50ms", stayed.Error, StringComparison.Ordinal);
+        Assert.Contains("MB1308 n2 was asked to leave the cluster but is still running after 50ms", stayed.Error, StringComparison.Ordinal);
         Assert.Equal(0, (await Run(restarts, "node", "stop")).ExitCode);
     }
 }

@@ -7,7 +7,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Exclusive times of a daemon on another machine, whose clock may run otherwise than this one.</summary>
+/// <summary>Tests the lease times shown for a daemon on another host, whose clock may drift relative to the local clock.</summary>
 public sealed class RemoteQuorumTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -27,7 +27,7 @@ public sealed class RemoteQuorumTests : IDisposable
         var later = await RunAsync(address, "check", "quorum", "--exclusive", "--json");
 
         Assert.Equal(("", 0, 1600), (now.Error, now.ExitCode, now.Json.GetProperty("values").GetProperty("for_ms").GetInt32()));
-        Assert.Contains("nobody outside this view may act for another 1.6s", status.Output, StringComparison.Ordinal);
+        Assert.Contains("no node outside this view can act for another 1.6s", status.Output, StringComparison.Ordinal);
         Assert.Equal((2, 960), (later.ExitCode, later.Json.GetProperty("values").GetProperty("in_ms").GetInt32()));
     }
 

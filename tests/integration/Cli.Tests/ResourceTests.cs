@@ -4,10 +4,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What the cluster runs on exactly one node: lists, changes with their effect, and why.</summary>
+/// <summary>Tests the commands that list failover resources, change them and wait for the result, and explain their placement.</summary>
 public sealed class ResourceTests
 {
-    /// <summary>web-ip runs on n1, db waits for n3, and n2 is in standby.</summary>
+    /// <summary>Creates a fake daemon on which web-ip runs on n1, db is blocked by the lost node n3, and n2 is in standby.</summary>
     private static FakeDaemon Daemon() => new()
     {
         Status = Clusters.Healthy(),
@@ -36,7 +36,7 @@ public sealed class ResourceTests
         },
     };
 
-    /// <summary>A daemon that moves web-ip as it is told, in three steps.</summary>
+    /// <summary>Creates a fake daemon that moves web-ip to the requested node in three steps: stopping, starting and running.</summary>
     private static FakeDaemon Moving()
     {
         var daemon = Daemon();
@@ -84,7 +84,7 @@ public sealed class ResourceTests
         var daemon = Daemon();
         daemon.Resources!.Quorate = false;
 
-        Assert.Contains("\n │ this side has no quorum and decides nothing: this is the last it knew.\n", (await Run(daemon, "resource", "list")).Output, StringComparison.Ordinal);
+        Assert.Contains("\n │ this partition has no quorum; showing the last known state.\n", (await Run(daemon, "resource", "list")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -111,8 +111,8 @@ public sealed class ResourceTests
              │ n3 is lost and may still run it.
              │ it should run on n1.
              │ moved to n3 by an operator.
-             │ failed 2 times on n1, the last time: it ended with code 1.
-             │ hold 4
+             │ failed 2 times on n1, last error: it ended with code 1.
+             │ hold 4 (fencing token)
 
             """, run.Output);
         Assert.Equal("blocked", json.Json.GetProperty("state").GetString());
@@ -146,7 +146,7 @@ public sealed class ResourceTests
         daemon.Resources!.Resources.RemoveAt(1);
         foreach (var node in daemon.Resources.Nodes) (node.Standby, node.KeeperMissing) = (false, true);
         daemon.Resources.Nodes[0].SectionDiffers = true;
-        daemon.Status!.NextFailure = "";   // a daemon from before the list of problems
+        daemon.Status!.NextFailure = "";   // Simulates an older daemon that has no problem list.
         var none = daemon.Resources.Clone();
         none.Resources.Clear();
 
@@ -154,13 +154,13 @@ public sealed class ResourceTests
         var status = await Run(daemon, "status");
         var json = await Run(daemon, "status", "--json");
         foreach (var node in none.Nodes) node.SectionDiffers = true;
-        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = none }, "status");   // the first resources of a cluster are on their way
+        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = none }, "status");   // The cluster's first resources section is being rolled out.
 
-        const string Section = " │ n1 has not the `resources:` section in force. One takes effect when all members have it: copy the right file to each node, then once: mbr config reload\n";
-        const string Keeper = " │ n2 n3 have no keeper that answers, and can start no resource. On those machines: systemctl start membership-keeper\n";
+        const string Section = " │ n1 has a `resources:` section that differs from the active one. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
+        const string Keeper = " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
         Assert.EndsWith(Section + Keeper, list.Output, StringComparison.Ordinal);
         Assert.EndsWith(Section + Keeper, status.Output, StringComparison.Ordinal);
-        Assert.EndsWith("\n\n" + Section.Replace("n1 has not the `resources:` section in force", "n1 n2 n3 have different `resources:` sections", StringComparison.Ordinal), first.Output, StringComparison.Ordinal);
+        Assert.EndsWith("\n\n" + Section.Replace("n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections", StringComparison.Ordinal), first.Output, StringComparison.Ordinal);
         Assert.Equal("""["n1"]""", json.Json.GetProperty("section_differs").GetRawText());
         Assert.Equal("""["n1","n2","n3"]""", json.Json.GetProperty("keeper_missing").GetRawText());
     }
@@ -198,7 +198,7 @@ public sealed class ResourceTests
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, line.Split(' '));
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1311 the daemon of n2 (version 0.1.0) is too old for resources\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1311 the daemon on n2 (version 0.1.0) is too old to support resources\n", run.Error, StringComparison.Ordinal);
         Assert.Contains("fix: upgrade membershipd on n2", run.Error, StringComparison.Ordinal);
     }
 
@@ -253,7 +253,7 @@ public sealed class ResourceTests
         var run = await Run(daemon, "resource", "move", "web-ip", "n2");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
-        Assert.StartsWith("MB1310 web-ip did not get where it should be: web-ip is running on n1: n1 is the first node it prefers; web-ip failed 4 times on n2 (no such device)\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; web-ip failed 4 times on n2 (no such device)\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -265,7 +265,7 @@ public sealed class ResourceTests
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
-        Assert.StartsWith("MB1309 web-ip is not where it should be after 50ms: web-ip is stopping on n1: it is told to end\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1309 web-ip has not reached its target state after 50ms: web-ip is stopping on n1: it is told to end\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -282,7 +282,7 @@ public sealed class ResourceTests
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
-        Assert.StartsWith("MB1309 web-ip is not where it should be after 50ms: this side has no quorum and decides nothing\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1309 web-ip has not reached its target state after 50ms: this partition has no quorum\n", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -371,7 +371,7 @@ public sealed class ResourceTests
              n2  not possible  in standby
              n3  possible      after n1 by number
 
-             what would change it:
+             what would change this placement:
              │ mbr resource move web-ip n3 moves it
 
             """, run.Output);
@@ -383,11 +383,11 @@ public sealed class ResourceTests
     }
 
     [Theory]
-    [InlineData("resource show w\u001beb", 4, "MB1016 there is no resource w\\x1beb; there are web-ip, db\n")]
-    [InlineData("resource stop web", 4, "MB1016 there is no resource web; there are web-ip, db\n")]
-    [InlineData("resource move web-ip n9", 4, "MB1013 there is no node n9; there are n1, n2, n3\n")]
-    [InlineData("node standby n9", 4, "MB1013 there is no node n9; there are n1, n2, n3\n")]
-    [InlineData("why web", 4, "MB1016 there is no resource web; there are web-ip, db\n")]
+    [InlineData("resource show w\u001beb", 4, "MB1016 resource w\\x1beb not found; known resources: web-ip, db\n")]
+    [InlineData("resource stop web", 4, "MB1016 resource web not found; known resources: web-ip, db\n")]
+    [InlineData("resource move web-ip n9", 4, "MB1013 node n9 not found; known nodes: n1, n2, n3\n")]
+    [InlineData("node standby n9", 4, "MB1013 node n9 not found; known nodes: n1, n2, n3\n")]
+    [InlineData("why web", 4, "MB1016 resource web not found; known resources: web-ip, db\n")]
     [InlineData("resource move", 64, "MB1001 ")]
     [InlineData("resource stop web-ip --wait soon", 64, "MB1002 ")]
     [InlineData("resource stop web-ip --wait 25h", 64, "MB1004 ")]

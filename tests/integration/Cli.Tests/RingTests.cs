@@ -4,10 +4,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The event lines of the raw ring, byte for byte: oracles and scripts read them.</summary>
+/// <summary>Tests the output of <c>mbr ring</c> byte for byte, because test oracles and scripts parse it.</summary>
 public sealed class RingTests
 {
-    private const string Hello16 = "2cf24dba5fb0a30e"; // sha256("hello"), first 16 digits
+    private const string Hello16 = "2cf24dba5fb0a30e"; // The first 16 hex digits of sha256("hello").
 
     private static RingEvent Message(ulong seq, uint sender, string payload, string ringId = "", string boot = "") => new()
     {

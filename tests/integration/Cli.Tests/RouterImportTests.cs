@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What becomes of virtual routers: keepalived.conf, and ucarp wherever it is written down.</summary>
+/// <summary>Tests the import of virtual routers from keepalived.conf and from the supported ucarp file formats and command lines.</summary>
 public sealed class RouterImportTests : IDisposable
 {
     private const string Keepalived = """
@@ -84,11 +84,11 @@ public sealed class RouterImportTests : IDisposable
             """.TrimEnd(), text, StringComparison.Ordinal);
     }
 
-    // One file knows nothing of the other machine's priority, which decides.
+    // The higher priority selects the preferred node, but a single file does not contain the other node's priority.
     [Theory]
-    [InlineData("state MASTER", "state BACKUP", "interface: \"eth1\", probes", "VI_1 (priority 150): no machine is preferred, because the higher priority decides and the other one is not here. Name the file of the other machine too, or write prefer: [\"lb1\"], failback: always")]
-    [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "write prefer: [\"lb1\"], failback: never")]
-    [InlineData("state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always", "VI_1 (priority 150): lb1 is preferred, because its file says that it begins as master. The higher priority decides: name the file of the other machine too")]
+    [InlineData("state MASTER", "state BACKUP", "interface: \"eth1\", probes", "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
+    [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "add prefer: [\"lb1\"], failback: never")]
+    [InlineData("state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always", "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too")]
     [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
     public async Task From_one_file_it_is_said_what_only_the_other_one_knows(string replaced, string by, string expected, string note)
     {
@@ -114,11 +114,11 @@ public sealed class RouterImportTests : IDisposable
         var text = await Import(await File("a.conf", Instance("V", 50, first)), await File("b.conf", Instance("V", 50, second)));
 
         Assert.Contains($"prefer: {expected}", text, StringComparison.Ordinal);
-        Assert.DoesNotContain("the higher priority decides", text, StringComparison.Ordinal);
-        Assert.DoesNotContain("# b.conf", text, StringComparison.Ordinal);   // what both say is said once
+        Assert.DoesNotContain("priority is unknown", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("# b.conf", text, StringComparison.Ordinal);   // Settings that appear in both files are reported only once.
     }
 
-    // The order of the files does not matter where one of them says whose it is.
+    // The order of the files does not matter if the content of one file identifies its node.
     [Theory]
     [InlineData("", "global_defs {\nrouter_id lb1\n}")]
     [InlineData("unicast_src_ip 10.0.0.2/24", "")]
@@ -136,7 +136,7 @@ public sealed class RouterImportTests : IDisposable
         var text = await Import(await File("a.conf", Instance("V", 50)), await File("b.conf", Instance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
 
         Assert.Contains("address: \"10.0.0.50/32\", prefer", text, StringComparison.Ordinal);
-        Assert.Contains("10.0.0.50: is on eth0 and ens3 of different machines", text, StringComparison.Ordinal);
+        Assert.Contains("10.0.0.50: the nodes use different interfaces (eth0 and ens3)", text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class RouterImportTests : IDisposable
     private static string Instance(string name, int number, string more = "") =>
         $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {number}\nvirtual_ipaddress {{ 10.0.0.{number} }}\n{more}\n}}\n";
 
-    // Names of which one begins like another, and files whose order is not that of the group.
+    // One instance name is a prefix of another (V1, V10), and the file lists the instances in a different order than the group.
     [Fact]
     public async Task A_sync_group_moves_as_one_with_its_scripts()
     {
@@ -169,7 +169,7 @@ public sealed class RouterImportTests : IDisposable
         Assert.Contains("{ name: \"V3\", type: ip, address: \"10.0.0.103/32\", interface: \"eth0\", with: \"V1\"", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V3-notify\", type: hook, started: [\"/etc/all.sh\", \"up\"], with: \"V3\"", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth0\", split", text, StringComparison.Ordinal);
-        Assert.Contains("smtp_alert: no mail is sent", text, StringComparison.Ordinal);
+        Assert.Contains("smtp_alert: no email is sent", text, StringComparison.Ordinal);
     }
 
     private const string Scripts = """
@@ -186,30 +186,30 @@ public sealed class RouterImportTests : IDisposable
         """;
 
     [Theory]
-    [InlineData("notify_backup /etc/a.sh\nnotify_fault /etc/b.sh", "notify_fault /etc/b.sh: notify_backup is called whenever the address goes")]
+    [InlineData("notify_backup /etc/a.sh\nnotify_fault /etc/b.sh", "notify_fault /etc/b.sh: not imported; notify_backup runs whenever the node releases the virtual IP")]
     [InlineData("notify_master \"killall -HUP named\"", "started: [\"/usr/bin/killall\", \"-HUP\", \"named\"]")]
     [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "started: [\"/etc/a.sh\"]")]
-    [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "notify_master /etc/b.sh: keepalived ignores it, because notify_master stands before it already; left out")]
-    [InlineData("notify_master /etc/", "notify_master /etc/: names a folder and no program; left out")]
+    [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "notify_master /etc/b.sh: not imported; keepalived also ignores it, because an earlier line already defines notify_master")]
+    [InlineData("notify_master /etc/", "notify_master /etc/: not imported, because the path is a directory, not a program")]
     [InlineData("notify_master '/etc/a.sh up'", "started: [\"/etc/a.sh\", \"up\"]")]
-    [InlineData("notify_master \"/etc/a.sh up\" nobody", "nobody stands outside of the quotes and names a user")]
-    [InlineData("notify_master \"/etc/a.sh >/tmp/log\"", "needs a shell, so it is left out; put it into a file and name that in a resource of type: hook")]
-    [InlineData("notify_backup /etc/a.sh", "notify_backup /etc/a.sh: runs when the address leaves a machine, and no longer when a machine starts and stands by")]
-    [InlineData("notify /etc/a.sh", "notify /etc/a.sh: runs when the address leaves a machine, and no longer when a machine starts and stands by")]
-    [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: is called whenever the address goes, for whatever reason")]
-    [InlineData("notify_master /etc/ends.sh", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived does not run any more, so that this does nothing, or says the wrong thing. Take it out")]
-    [InlineData("track_script { ends }", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived does not run any more, so that this does nothing, or says the wrong thing. Have the script end with exit code 1")]
-    [InlineData("track_script { asks }", "pidof keepalived: keepalived does not run any more")]
-    [InlineData("track_script { slow weight 5 reverse }", "slow, slow weight 5 reverse: its success speaks against a machine")]
+    [InlineData("notify_master \"/etc/a.sh up\" nobody", "nobody is outside the quotes, so keepalived treats it as a user name")]
+    [InlineData("notify_master \"/etc/a.sh >/tmp/log\"", "not imported, because the command needs a shell; put it in a script file and add that to a resource of type: hook")]
+    [InlineData("notify_backup /etc/a.sh", "notify_backup /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+    [InlineData("notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+    [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: runs whenever the node releases the virtual IP, for any reason")]
+    [InlineData("notify_master /etc/ends.sh", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Remove it")]
+    [InlineData("track_script { ends }", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Make the script exit with code 1")]
+    [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
+    [InlineData("track_script { slow weight 5 reverse }", "slow, slow weight 5 reverse: not imported, because with reverse a successful check counts against a node")]
     [InlineData("track_interface {\neth0\neth1 weight 10\n}", "probes: [\"/usr/bin/grep -q 1 /sys/class/net/eth1/carrier\"]")]
     [InlineData("track_process { web }", "probes: [\"/usr/bin/pidof haproxy\"]")]
-    [InlineData("track_script { slow }", "vrrp_script slow: weight -20, fall 3: every probe runs as root every 2 s")]
-    [InlineData("track_script { slow }", "timeout 20: a probe runs every 2 s and has 5 s")]
+    [InlineData("track_script { slow }", "vrrp_script slow: weight -20, fall 3: all probes run as root every 2 s")]
+    [InlineData("track_script { slow }", "timeout 20: a probe runs every 2 s and times out after 5 s")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
-    [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "10.0.0.50: has no label eth0:1 any more: ip address shows it, ifconfig eth0:1 does not")]
-    [InlineData("priority 300", "priority 300: that is no number from 1 to 255")]
-    [InlineData("priority 150,", "priority 150,: that is no number from 1 to 255, so that keepalived takes 100, and so does the import")]
-    [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "fe80::1/64: a link-local address does not move; clients that have it as their gateway need one of the others")]
+    [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "10.0.0.50: the label eth0:1 is not imported, so the virtual IP appears in ip address but not in ifconfig eth0:1")]
+    [InlineData("priority 300", "priority 300: not a number from 1 to 255")]
+    [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
+    [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
     public async Task Each_line_of_an_instance_is_taken_over_or_named(string line, string expected) =>
         Assert.Contains(expected, await Import(await File("keepalived.conf", Scripts + Instance("V", 50, line))), StringComparison.Ordinal);
 
@@ -224,7 +224,7 @@ public sealed class RouterImportTests : IDisposable
         var text = await Import(await File("keepalived.conf", "$CARD=eth7\ninclude conf.d/*.conf\ninclude none.d/*.conf\n"));
 
         Assert.Matches("(?s)more.conf 1: .*name: \"V1\".*name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth7\"", text);
-        Assert.Contains("# keepalived.conf 3: include none.d/*.conf: there is no such file here", text, StringComparison.Ordinal);
+        Assert.Contains("# keepalived.conf 3: include none.d/*.conf: file not found", text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -234,12 +234,12 @@ public sealed class RouterImportTests : IDisposable
 
         var text = await Import(await File("keepalived.conf", Instance("V1", 101)), other);
 
-        Assert.Matches("other.conf 5: notify /etc/b.sh: .*keepalived.conf does not say so, and counts", text);
-        Assert.Matches("other.conf 6: 10.0.0.111: .*keepalived.conf does not say so, and counts", text);
-        Assert.Matches("other.conf 8: vrrp_instance V2: .*keepalived.conf has none with that number and address, and counts", text);
+        Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
+        Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
+        Assert.Matches("other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id and address", text);
     }
 
-    // Numbers count for each interface and each protocol on their own.
+    // A virtual router id is unique only per interface and IP version.
     [Theory]
     [InlineData("fd00::1", "V6", "V6")]
     [InlineData("fd00::1", "V6", "OTHER")]
@@ -253,7 +253,7 @@ public sealed class RouterImportTests : IDisposable
 
         Assert.Contains("name: \"V4\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", prefer: [\"lb1\", \"lb2\"]", text, StringComparison.Ordinal);
         Assert.Matches($"name: \"V6\", type: ip, address: \"{address}/[0-9]+\", interface: \"eth0\", prefer: \\[\"lb2\", \"lb1\"\\]", text);
-        Assert.DoesNotContain("and counts", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("takes precedence", text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -284,20 +284,20 @@ public sealed class RouterImportTests : IDisposable
         Assert.Contains("address: \"10.0.0.100\"", await Import("--", "/usr/sbin/ucarp", "-i", "eth0", "-s", "10.0.0.2", "-v", "1", "-p", "geheim", "-a", "10.0.0.100"), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("vrrp_instance A {\n virtual_ipaddress { vip/24 }\n}", ":2: mistake: vip is no address")]
-    [InlineData("vrrp_instance A {\n virtual_ipaddress { fe80::1 }\n}", ":2: mistake: fe80::1 is a link-local address")]
-    [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.1/24 }\n}", ":2: mistake: 10.0.0.1 is the address of lb1 itself")]
-    [InlineData("vrrp_instance A {\n advert_int often\n virtual_ipaddress { 10.0.0.100/24 }\n}", ":2: mistake: advert_int often: behind advert_int stands no number")]
-    [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.100/24 }", ":1: mistake: vrrp_instance A: its brace is never closed")]
-    [InlineData("vrrp_instance A {\n}\n}", ":3: mistake: closes a brace, but none is open")]
-    [InlineData("# {{ A }}\nvrrp_instance A {\n virtual_ipaddress { {{ vip }}/24 }\n}", ":3: mistake: {{ vip }} is a gap in a template; import the file as it lies on the machine")]
-    [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: mistake: @left script /etc/a: a line for certain machines only")]
-    [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: mistake: include some.conf: more than 500 files are included")]
-    [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: mistake: include none.conf: there is no such file here; copy it too")]
-    [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: mistake: there is no address that moves between machines")]
-    [InlineData("UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1", "some.conf: mistake: there is no address that moves between machines (virtual_ipaddress of a vrrp_instance, or --addr of ucarp), so there is nothing to import. Where a script starts ucarp, type the line that ps -C ucarp")]
-    [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: mistake: --addr is $VIP, which only the shell knows")]
-    [InlineData("ucarp -i eth0 -v 1", ":1: mistake: --addr is missing, not an address that moves")]
+    [InlineData("vrrp_instance A {\n virtual_ipaddress { vip/24 }\n}", ":2: error: vip is not an IP address")]
+    [InlineData("vrrp_instance A {\n virtual_ipaddress { fe80::1 }\n}", ":2: error: fe80::1 is a link-local address")]
+    [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.1/24 }\n}", ":2: error: 10.0.0.1 is the address of lb1 itself")]
+    [InlineData("vrrp_instance A {\n advert_int often\n virtual_ipaddress { 10.0.0.100/24 }\n}", ":2: error: advert_int often: advert_int must be followed by a number")]
+    [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.100/24 }", ":1: error: vrrp_instance A: the opening brace is never closed")]
+    [InlineData("vrrp_instance A {\n}\n}", ":3: error: the closing brace has no matching opening brace")]
+    [InlineData("# {{ A }}\nvrrp_instance A {\n virtual_ipaddress { {{ vip }}/24 }\n}", ":3: error: {{ vip }} is a template placeholder; import the file deployed on the node")]
+    [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left script /etc/a: host-conditional lines are not supported")]
+    [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: error: include some.conf: more than 500 files are included")]
+    [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
+    [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because no virtual IP was found")]
+    [InlineData("UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1", "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp")]
+    [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: error: --addr is $VIP, which needs shell expansion")]
+    [InlineData("ucarp -i eth0 -v 1", ":1: error: --addr is missing, which cannot be used as a virtual IP")]
     public async Task What_nobody_could_serve_is_refused_with_its_line(string text, string problem)
     {
         var run = await Run("import", await File("some.conf", text), "--nodes", "lb1=10.0.0.1,lb2=10.0.0.2");
@@ -312,6 +312,6 @@ public sealed class RouterImportTests : IDisposable
         var run = await Run("import", await File("keepalived.conf", Keepalived));
 
         Assert.Equal(65, run.ExitCode);
-        Assert.Contains("name them with --nodes lb1=10.0.0.1,NAME2=10.0.0.2", run.Error, StringComparison.Ordinal);
+        Assert.Contains("specify them with --nodes lb1=10.0.0.1,NAME2=10.0.0.2", run.Error, StringComparison.Ordinal);
     }
 }

@@ -1,6 +1,6 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>A folder of one test, removed at its end.</summary>
+/// <summary>A temporary directory for one test. Disposing it deletes the directory and its contents.</summary>
 internal sealed class Scratch : IDisposable
 {
     public string Folder { get; } = Directory.CreateTempSubdirectory("mbr-").FullName;

@@ -3,7 +3,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Exit codes and JSON fields that scripts written for earlier releases rely on.</summary>
+/// <summary>Tests the exit codes and JSON fields that scripts written for earlier releases rely on.</summary>
 public sealed class ScriptCompatibilityTests
 {
     [Fact]

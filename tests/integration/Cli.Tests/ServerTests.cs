@@ -6,7 +6,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The way over a real Unix socket and real gRPC: what works, and one distinct error for everything that does not.</summary>
+/// <summary>Tests <c>mbr</c> over a real Unix socket and real gRPC. Each kind of connection failure must have its own error code.</summary>
 public sealed class ServerTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -68,7 +68,7 @@ public sealed class ServerTests : IDisposable
     public async Task A_socket_without_a_listener_is_MB1202()
     {
         using var bound = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        bound.Bind(new UnixDomainSocketEndPoint(Socket)); // and never listens
+        bound.Bind(new UnixDomainSocketEndPoint(Socket)); // The socket is bound but never listens.
 
         await Fails(3, "MB1202", "connection refused");
     }
@@ -78,9 +78,9 @@ public sealed class ServerTests : IDisposable
     {
         await File.WriteAllTextAsync(Socket, "");
 
-        await Fails(3, "MB1204", "an ordinary file");
+        await Fails(3, "MB1204", "a regular file");
         var run = await MbrRun.With(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
-        Assert.Contains("a folder", run.Error, StringComparison.Ordinal);
+        Assert.Contains("a directory", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -187,17 +187,17 @@ public sealed class ServerTests : IDisposable
                 client.Shutdown(SocketShutdown.Send);
                 while (await client.ReceiveAsync(new byte[1024]) > 0)
                 {
-                    // until the client gives up
+                    // Discard the input until the client closes the connection.
                 }
             }
         }
         catch (SocketException)
         {
-            // the test is over
+            // The test has ended and closed the listener.
         }
         catch (ObjectDisposedException)
         {
-            // the test is over
+            // The test has ended and disposed the listener.
         }
     }
 }

@@ -1,15 +1,15 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>The repository these tests were built from.</summary>
+/// <summary>Paths in the repository from which these tests were built.</summary>
 internal static class SourceTree
 {
-    /// <summary>Its top folder.</summary>
+    /// <summary>The repository's root directory.</summary>
     public static string Root { get; } = Find();
 
-    /// <summary>Starts the daemon as its users have it: compiled ahead of time, and built first where the sources are newer.</summary>
+    /// <summary>The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.</summary>
     public static string Daemon { get; } = Path.Combine(Root, "membershipd");
 
-    /// <summary>Starts the command in the same way.</summary>
+    /// <summary>The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer.</summary>
     public static string Mbr { get; } = Path.Combine(Root, "mbr");
 
     private static string Find()

@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Screens as people see them, character by character.</summary>
+/// <summary>Tests the human-readable status screens, character by character.</summary>
 public sealed class StatusScreenTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
@@ -90,8 +90,8 @@ public sealed class StatusScreenTests
              n1     -    ✖12s  0.2
              n2     yes  -     yes
              n3     0.2  ✖     -
-             ▲ one-way: n1 does not hear n2, but n2 hears n1 (link A). Usually a firewall or a wrong port.
-             ▲ one-way: n3 does not hear n2, but n2 hears n3. Usually a firewall or a wrong port.
+             ▲ one-way: n1 receives nothing from n2, but n2 receives packets from n1 (link A). The usual cause is a firewall or a wrong port.
+             ▲ one-way: n3 receives nothing from n2, but n2 receives packets from n3. The usual cause is a firewall or a wrong port.
 
             """, run.Output);
     }
@@ -172,7 +172,7 @@ public sealed class StatusScreenTests
         Assert.All(colours, static colour => Assert.True(1.05 / (Luminance(colour) + 0.05) >= 3.9 && (Luminance(colour) + 0.05) / 0.05 >= 3.9, $"colour {colour}"));
     }
 
-    // Of the cube of 6 x 6 x 6 colours from 16 on, as WCAG 2 has it.
+    // Returns the WCAG 2 relative luminance of a color in the terminal's 6 x 6 x 6 color cube, which starts at palette index 16.
     private static double Luminance(int colour)
     {
         double[] levels = [0, 95, 135, 175, 215, 255];
@@ -263,13 +263,13 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Status_never_waits_longer_than_its_limit_for_connecting_and_reading_together()
     {
-        var silent = new FakeDaemon(); // connects at once and never answers
+        var silent = new FakeDaemon(); // Accepts the connection immediately and never responds.
         var started = System.Diagnostics.Stopwatch.StartNew();
 
         var run = await MbrRun.With(new MbrSetup(FakeConnector.To(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
 
         Assert.Equal(6, run.ExitCode);
-        Assert.True(started.ElapsedMilliseconds >= 150);   // it waited for its limit, and did not wait for ever
+        Assert.True(started.ElapsedMilliseconds >= 150);   // The command waited for its timeout and then returned.
     }
 
     [Fact]
@@ -288,7 +288,7 @@ public sealed class StatusScreenTests
 
         Assert.Equal(0, await run);
         var screens = System.Text.Encoding.UTF8.GetString(output.ToArray()).Split(" web  ");
-        Assert.True(screens.Length > 13, "a screen for each event");
+        Assert.True(screens.Length > 13, "expected the screen to be redrawn for each event");
         Assert.All(screens, static screen => Assert.InRange(screen.Split('\n').Count(static line => line.StartsWith(" 12:03:07  ", StringComparison.Ordinal)), 0, 10));
         Assert.Contains(" 12:03:07  quorum QUORATE 5/5 votes (need 3): all\\x1b[2J\n", string.Concat(screens), StringComparison.Ordinal);
     }
@@ -305,13 +305,13 @@ public sealed class StatusScreenTests
         Assert.Contains("MB1503", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>Can be read, and waited for, while it is written.</summary>
+    /// <summary>A memory stream that a test can read and wait on while another thread writes to it.</summary>
     private sealed class LockedStream : MemoryStream
     {
         private readonly Lock _lock = new();
         private TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Waits until it holds all these.</summary>
+        /// <summary>Waits until the stream contains all the given strings.</summary>
         public async Task UntilAsync(params string[] pieces)
         {
             while (true)

@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What becomes of ucarp: its options, and the address that its up script really sets.</summary>
+/// <summary>Tests the import of ucarp's options and of the virtual IP that its up script actually configures.</summary>
 public sealed class UcarpImportTests : IDisposable
 {
     private const string Command = "ucarp -i eth0 -s 10.0.0.1 -v 1 -p geheim -a 10.0.0.100 -z";
@@ -46,13 +46,13 @@ public sealed class UcarpImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("decide: /etc/vip-up.sh", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("action needed: /etc/vip-up.sh", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("ip addr add $2/24 dev $1\nsystemctl start squid", "address: \"10.0.0.100/24\"", "decide: /etc/vip-up.sh: it does more than to set addresses")]
-    [InlineData("ip addr add 10.0.0.200/24 dev $1", "address: \"10.0.0.200/24\"", "decide: --addr is 10.0.0.100, but /etc/vip-up.sh sets 10.0.0.200/24")]
-    [InlineData(null, "address: \"10.0.0.100\", interface", "decide: /etc/vip-up.sh: the cluster sets the address by itself. If the script does more")]
+    [InlineData("ip addr add $2/24 dev $1\nsystemctl start squid", "address: \"10.0.0.100/24\"", "action needed: /etc/vip-up.sh: the script does more than configure addresses")]
+    [InlineData("ip addr add 10.0.0.200/24 dev $1", "address: \"10.0.0.200/24\"", "action needed: --addr is 10.0.0.100, but /etc/vip-up.sh sets 10.0.0.200/24")]
+    [InlineData(null, "address: \"10.0.0.100\", interface", "action needed: /etc/vip-up.sh: the cluster configures the virtual IP itself. If the script does more")]
     public async Task What_the_script_does_beside_it_is_for_the_operator_to_decide(string? script, string expected, string question)
     {
         var run = await Run($"{Command} -u /etc/vip-up.sh\n", script);
@@ -74,7 +74,7 @@ public sealed class UcarpImportTests : IDisposable
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
         Assert.Equal(hasPolicy, run.Output.Contains(policy, StringComparison.Ordinal));
-        Assert.DoesNotContain("--shutdown ucarp leaves", run.Error, StringComparison.Ordinal);   // Debian's script gives it
+        Assert.DoesNotContain("--shutdown, ucarp leaves", run.Error, StringComparison.Ordinal);   // Debian's script always passes --shutdown.
     }
 
     [Fact]
@@ -98,8 +98,8 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("-u /etc/vip-up.sh -d /etc/vip-down.sh -x 24", "type where it was: /etc/vip-down.sh eth0 10.0.0.100 24")]
-    [InlineData("", "type where it was: ip address delete 10.0.0.100 dev eth0")]
+    [InlineData("-u /etc/vip-up.sh -d /etc/vip-down.sh -x 24", "run this on the node that held the address: /etc/vip-down.sh eth0 10.0.0.100 24")]
+    [InlineData("", "run this on the node that held the address: ip address delete 10.0.0.100 dev eth0")]
     public async Task Without_shutdown_the_address_stays_behind_and_the_way_to_remove_it_is_told(string more, string expected)
     {
         var run = await Run($"{Command.Replace(" -z", "", StringComparison.Ordinal)} {more}\n");
@@ -108,14 +108,14 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("-S", 0, "differs: --ignoreifstate: an address whose interface has no cable counts as failed")]
-    [InlineData("-M -m 224.0.0.19 --passfile=/etc/carp", 0, "--mcast, --nomcast: nodes know each other by their key")]
-    [InlineData("-n -D -f daemon -B", 0, "--debug, --daemonize, --facility: the log goes to the journal")]
-    [InlineData("\u2013preempt", 0, "decide: \u2013preempt: ucarp does not read it, nor does the import; an option begins with -")]
-    [InlineData("--prempt", 65, "mistake: --prempt is no option of ucarp")]
-    [InlineData("--adv=3", 65, "mistake: --adv is no option of ucarp")]     // advbase or advskew
-    [InlineData("-q", 65, "mistake: -q is no option of ucarp")]
-    [InlineData("-r often", 65, "mistake: --deadratio is often, not a number")]
+    [InlineData("-S", 0, "changed: --ignoreifstate: a virtual IP whose interface has no carrier counts as failed")]
+    [InlineData("-M -m 224.0.0.19 --passfile=/etc/carp", 0, "--mcast, --nomcast: nodes authenticate each other with the cluster key")]
+    [InlineData("-n -D -f daemon -B", 0, "--debug, --daemonize, --facility: membershipd logs to the journal")]
+    [InlineData("\u2013preempt", 0, "action needed: \u2013preempt: ignored by ucarp and by the import; options begin with -")]
+    [InlineData("--prempt", 65, "error: --prempt is not a ucarp option")]
+    [InlineData("--adv=3", 65, "error: --adv is not a ucarp option")]     // The prefix is ambiguous: advbase or advskew.
+    [InlineData("-q", 65, "error: -q is not a ucarp option")]
+    [InlineData("-r often", 65, "error: --deadratio is often, but must be a number")]
     public async Task Every_option_is_taken_answered_or_refused(string option, int exitCode, string expected)
     {
         var run = await Run($"{Command} {option}\n");

@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr whatif</c>: what is asked, and how the answer reads.</summary>
+/// <summary>Tests the simulation request that <c>mbr whatif</c> sends and how the command prints the result.</summary>
 public sealed class WhatIfTests
 {
     private static readonly ResourceTable Now = new()
@@ -46,8 +46,8 @@ public sealed class WhatIfTests
         var run = await MbrRun.Of(FakeConnector.To(Daemon(static _ => new SimulateResponse { Quorate = true, Members = { 1, 2 }, QuorumReason = "2 of 2 votes, need 2", Changes = { new SupposedChange { Name = "web", From = 1, To = 2, Reason = "node n2 has the least to do" } } })), "whatif", "standby", "n1");
 
         Assert.Contains("1 service moves.", run.Output, StringComparison.Ordinal);
-        Assert.Contains("Do it: mbr node standby n1", run.Output, StringComparison.Ordinal);
-        Assert.Contains("Undo it: mbr node online n1", run.Output, StringComparison.Ordinal);
+        Assert.Contains("To apply: mbr node standby n1", run.Output, StringComparison.Ordinal);
+        Assert.Contains("To undo: mbr node online n1", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class WhatIfTests
 
         Assert.Equal((file, "cluster: web\n"), (asked!.Name, asked.Yaml.ToStringUtf8()));
         Assert.Contains("1 service starts.", run.Output, StringComparison.Ordinal);
-        Assert.Contains("Do it: mbr config reload", run.Output, StringComparison.Ordinal);
+        Assert.Contains("To apply: mbr config reload", run.Output, StringComparison.Ordinal);
         Assert.Equal(74, (await MbrRun.Of(FakeConnector.To(daemon), "whatif", "file", $"{file}.not")).ExitCode);
     }
 
