@@ -1,9 +1,9 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>Classes that run beside no other: they promise how long users wait, which holds where a machine is not busy with something else.</summary>
+/// <summary>Test classes that must not run in parallel with others. They assert on wait times, which hold only on an otherwise idle host.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class AloneCollection
 {
-    /// <summary>Of the collection.</summary>
+    /// <summary>The name of the xunit collection.</summary>
     public const string Name = "alone";
 }

@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr auth</c> and <c>mbr ca</c>, and what stands between this command and a daemon of another machine.</summary>
+/// <summary>Tests <c>mbr auth</c>, <c>mbr ca</c> and the TLS options needed to connect to a remote daemon.</summary>
 public sealed class AuthTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -35,7 +35,7 @@ public sealed class AuthTests : IDisposable
         var run = await MbrRun.Of(FakeConnector.To(daemon), ["auth", "can-i", .. asked.Split(' ')]);
 
         Assert.Equal((0, method), (run.ExitCode, heard));
-        Assert.StartsWith($"yes: {method} needs the role admin; cert:x has the role read", run.Output, StringComparison.Ordinal);
+        Assert.StartsWith($"yes: {method} requires the role admin; cert:x has the role read", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class AuthTests : IDisposable
     }
 
     [Theory]
-    [InlineData(-400, 65)]   // a machine whose clock begins in the past
+    [InlineData(-400, 65)]   // a host whose clock starts in the past
     [InlineData(-1, 0)]
     [InlineData(3651, 65)]
     public async Task An_authority_that_is_not_in_force_is_named_with_the_clock(int days, int exitCode)
@@ -101,7 +101,7 @@ public sealed class AuthTests : IDisposable
         var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = new OtherClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
 
         Assert.Equal(exitCode, run.ExitCode);
-        if (exitCode != 0) Assert.Matches("^MB1610 the authority in .* vouches for others from .* UTC to .* UTC, and the clock of this machine says ", run.Error);
+        if (exitCode != 0) Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
     }
 
     private sealed class OtherClock(TimeSpan off) : TimeProvider
@@ -140,8 +140,8 @@ public sealed class AuthTests : IDisposable
         }, "status");
 
         Assert.Equal((64, "MB1210"), (none.ExitCode, none.Error.Split(' ')[0]));
-        Assert.Contains("with three files; not named: --tls-ca, --tls-cert, --tls-key", none.Error, StringComparison.Ordinal);
-        Assert.Contains("with three files; not named: --tls-cert, --tls-key", some.Error, StringComparison.Ordinal);
+        Assert.Contains("requires three TLS files; missing: --tls-ca, --tls-cert, --tls-key", none.Error, StringComparison.Ordinal);
+        Assert.Contains("requires three TLS files; missing: --tls-cert, --tls-key", some.Error, StringComparison.Ordinal);
         Assert.Equal((74, "MB1211"), (missing.ExitCode, missing.Error.Split(' ')[0]));
         Assert.Contains(_scratch["ca"], missing.Error, StringComparison.Ordinal);
     }
@@ -164,6 +164,6 @@ public sealed class AuthTests : IDisposable
     private static WhoAmIResponse Answer(string can, bool allowed) =>
         new() { Identity = "cert:x", Role = Role.Read, Because = $"asked about {can}", Allowed = allowed, Needed = Role.Admin };
 
-    // Certificates are judged by the clock of the machine.
+    // Uses the real clock, because certificate validity is checked against the host's time.
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
 }

@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The benchmark: its histogram, its stamps, and that it finds gaps.</summary>
+/// <summary>Tests <c>mbr bench ring</c>: the latency histogram, the message header, pacing and the detection of ordering errors.</summary>
 public sealed class BenchTests
 {
     [Fact]
@@ -194,7 +194,7 @@ public sealed class BenchTests
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>Daemons in memory whose ring orders at once: each message goes to every daemon's stream, then its receipt leaves.</summary>
+    /// <summary>In-memory daemons whose ring orders each message immediately. A message is written to every daemon's stream before its receipt is returned.</summary>
     private sealed class LoopRing
     {
         private readonly Lock _gate = new();
@@ -213,13 +213,13 @@ public sealed class BenchTests
 
         public Func<ulong, bool> Doubles { get; init; } = static _ => false;
 
-        /// <summary>In place of this message every reader is cut off.</summary>
+        /// <summary>Selects, by sequence number, the messages at which every reader is disconnected instead of receiving the message.</summary>
         public Func<ulong, bool> Cuts { get; init; } = static _ => false;
 
-        /// <summary>This message has its receipt, but its readers do not see it in time.</summary>
+        /// <summary>Selects, by sequence number, the messages that get a receipt but are never delivered to readers.</summary>
         public Func<ulong, bool> Withholds { get; init; } = static _ => false;
 
-        /// <summary>Messages ordered so far.</summary>
+        /// <summary>The number of messages ordered so far.</summary>
         public ulong Ordered => Volatile.Read(ref _seq);
 
         public MbrSetup Setup()

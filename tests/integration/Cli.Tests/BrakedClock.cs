@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The machine's clock, except that at most <paramref name="step"/> passes between two messages: a measured time holds messages however busy the machine is. Timers run as ever.</summary>
+/// <summary>A real clock that advances by at most <paramref name="step"/> between two messages, so that a measurement period contains messages even on a busy host. Timers are not affected.</summary>
 internal sealed class BrakedClock(TimeSpan step) : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -15,13 +15,13 @@ internal sealed class BrakedClock(TimeSpan step) : TimeProvider
         lock (_gate) return _lastMessageNs + Math.Min(_stepNs, Stopwatch.GetTimestamp() - _lastMessageOnMachineNs);
     }
 
-    /// <summary>A message was ordered.</summary>
+    /// <summary>Records that a message was ordered, which lets the clock advance by another step.</summary>
     public void Step()
     {
         lock (_gate) (_lastMessageNs, _lastMessageOnMachineNs) = (GetTimestamp(), Stopwatch.GetTimestamp());
     }
 
-    /// <summary>No more messages are waited for.</summary>
+    /// <summary>Removes the limit, so that the clock advances without waiting for further messages.</summary>
     public void Release()
     {
         lock (_gate) _stepNs = long.MaxValue;

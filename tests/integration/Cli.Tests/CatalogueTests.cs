@@ -7,7 +7,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Errors that need unusual surroundings: the socket of somebody else, a full disk, a signal, a daemon that breaks the contract, a defect.</summary>
+/// <summary>Tests the error codes that need an unusual setup: another user's socket, a full disk, a signal, an invalid daemon response or a bug in mbr.</summary>
 public sealed class CatalogueTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -46,7 +46,7 @@ public sealed class CatalogueTests : IDisposable
         Fails(refused, 3, "MB1207", "refused");
     }
 
-    [RootFact("makes the socket of another user")]
+    [RootFact("creates a socket owned by another user")]
     public async Task A_server_of_another_user_is_MB1209_unless_that_user_is_named()
     {
         using var listener = ListenAs(65534);
@@ -57,8 +57,8 @@ public sealed class CatalogueTests : IDisposable
         listener.Dispose();
         await serving;
 
-        Fails(foreign, 5, "MB1209", "User 65534");
-        Assert.Contains("set MBR_DAEMON_UID to its user number", foreign.Error, StringComparison.Ordinal);
+        Fails(foreign, 5, "MB1209", "runs as user 65534");
+        Assert.Contains("set MBR_DAEMON_UID to the numeric user ID", foreign.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("MB1209", named.Error, StringComparison.Ordinal);
     }
 
@@ -81,7 +81,7 @@ public sealed class CatalogueTests : IDisposable
 
         var run = await MbrRun.With(new MbrSetup(new SilentConnector()) { Cancellation = signal.Token }, "status");
 
-        Fails(run, 1, "MB1504", "interrupted before the end");
+        Fails(run, 1, "MB1504", "interrupted before completion");
     }
 
     [Fact]
@@ -126,17 +126,17 @@ public sealed class CatalogueTests : IDisposable
             while (true)
             {
                 using var client = await listener.AcceptSocketAsync();
-                await client.ReceiveAsync(new byte[1]);   // the first word of the handshake
+                await client.ReceiveAsync(new byte[1]);   // the first byte of the TLS handshake
                 client.Close(0);
             }
         }
         catch (Exception over) when (over is SocketException or ObjectDisposedException)
         {
-            // the test is over
+            // The test has stopped the listener.
         }
     }
 
-    // A socket belongs to the user of the thread that listened; the change of user is that thread's alone and ends with it.
+    // The peer credentials of a socket come from the thread that called listen. The raw system call changes the user of that thread only, and the change ends with the thread.
     private Socket ListenAs(int user)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -153,7 +153,7 @@ public sealed class CatalogueTests : IDisposable
         return socket;
     }
 
-    // As much of a daemon as is needed before the user is looked at: the frame that HTTP/2 begins with.
+    // Sends the initial HTTP/2 SETTINGS frame, which is all that the client needs before it checks the server's user.
     private static async Task GreetAsync(Socket listener)
     {
         var clients = new List<Socket>();

@@ -7,7 +7,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>check and doctor: one judgement with its exit code, in the form each reader wants.</summary>
+/// <summary>Tests <c>mbr check</c> and <c>mbr doctor</c>: the reported state, the exit code and each output format.</summary>
 public sealed class CheckTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -48,9 +48,9 @@ public sealed class CheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData(2000, 0, true, 0, "EXCLUSIVE OK - exclusive: nobody outside this view may act for another ")]
-    [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: who was in an earlier view may not know yet that it is over: so it is | exclusive=0 quorate=1 for_ms=")]
-    [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: what this daemon knows of its ring has run out")]
+    [InlineData(2000, 0, true, 0, "EXCLUSIVE OK - exclusive: no node outside this view can act for another ")]
+    [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: so it is | exclusive=0 quorate=1 for_ms=")]
+    [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: this daemon's lease has expired")]
     [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: so it is | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
     public async Task Exclusive_is_0_only_while_nobody_else_may_act_and_never_a_warning(long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
@@ -100,21 +100,21 @@ public sealed class CheckTests : IDisposable
         Assert.Equal((0, 7, 0, 2, 2), (healthy.ExitCode, warning.ExitCode, tolerated.ExitCode, counted.ExitCode, lost.ExitCode));
         Assert.Equal("LINKS OK - 8 of 8 links up | up=8 down=0 peers_without_link=0 loss_max=0\n", healthy.Output);
         Assert.Equal("LINKS WARNING - 7 of 8 links up; not up: n1/B | up=7 down=1 peers_without_link=0 loss_max=0\n", warning.Output);
-        Assert.Equal("LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; without any link: n3 | up=5 down=3 peers_without_link=1 loss_max=1\n", lost.Output);
+        Assert.Equal("LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; no working link to: n3 | up=5 down=3 peers_without_link=1 loss_max=1\n", lost.Output);
     }
 
     [Theory]
-    [InlineData("", 0, "RESOURCES OK - 1 of 2 resources run | resources=2 running=1 down=0 moving=0 failed=0 section_differs=0 keeper_missing=0")]
-    [InlineData("blocked", 2, "RESOURCES CRITICAL - 1 of 2 resources run; db is blocked: so it is | ")]
+    [InlineData("", 0, "RESOURCES OK - 1 of 2 resources running | resources=2 running=1 down=0 moving=0 failed=0 section_differs=0 keeper_missing=0")]
+    [InlineData("blocked", 2, "RESOURCES CRITICAL - 1 of 2 resources running; db is blocked: so it is | ")]
     [InlineData("blocked --crit 2", 0, "RESOURCES OK")]
     [InlineData("stuck", 2, "; db is stopping: so it is | ")]
-    [InlineData("moving", 7, "RESOURCES WARNING - 1 of 2 resources run; on their way: db | ")]
-    [InlineData("long", 2, "RESOURCES CRITICAL - 1 of 2 resources run; db is starting: so it is | ")]
-    [InlineData("failures", 7, "; failed before: web | ")]
+    [InlineData("moving", 7, "RESOURCES WARNING - 1 of 2 resources running; in transition: db | ")]
+    [InlineData("long", 2, "RESOURCES CRITICAL - 1 of 2 resources running; db is starting: so it is | ")]
+    [InlineData("failures", 7, "; failed earlier: web | ")]
     [InlineData("failures --warn 2", 0, "RESOURCES OK")]
-    [InlineData("section", 7, "; another resources section: n1 | ")]
+    [InlineData("section", 7, "; different resources section: n1 | ")]
     [InlineData("keeper", 7, "; no keeper: n2 | ")]
-    [InlineData("quorum", 2, "RESOURCES CRITICAL - 1 of 2 resources run, as this side knew last: it has no quorum and decides nothing | ")]
+    [InlineData("quorum", 2, "RESOURCES CRITICAL - 1 of 2 resources running (last known state; this partition has no quorum) | ")]
     public async Task Resources_are_judged_by_what_does_not_run_and_by_what_the_next_failover_lacks(string what, int exitCode, string expected)
     {
         var web = new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1, Wanted = 1 };
@@ -148,7 +148,7 @@ public sealed class CheckTests : IDisposable
     {
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy(), Resources = new ResourceTable() }, "check resources");
 
-        Assert.Equal((0, true), (run.ExitCode, run.Output.StartsWith("RESOURCES OK - there are no resources | ", StringComparison.Ordinal)));
+        Assert.Equal((0, true), (run.ExitCode, run.Output.StartsWith("RESOURCES OK - no resources are configured | ", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class CheckTests : IDisposable
             # HELP membership_check_state State of a check: 0 ok, 1 warning, 2 critical.
             # TYPE membership_check_state gauge
             membership_check_state{check="quorum"} 0
-            # HELP membership_quorate 1 when this side may act.
+            # HELP membership_quorate 1 if this partition has quorum.
             # TYPE membership_quorate gauge
             membership_quorate 1
             # HELP membership_quorum_votes Votes by kind.
@@ -264,7 +264,7 @@ public sealed class CheckTests : IDisposable
         var run = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999"), "--node", "n1", "--json");
 
         var findings = run.Json.GetProperty("findings").EnumerateArray().ToDictionary(static each => each.GetProperty("check").GetString()!, static each => each);
-        Assert.Equal(2, run.ExitCode); // no daemon
+        Assert.Equal(2, run.ExitCode); // The daemon is not running.
         Assert.Equal("ok", findings["configuration"].GetProperty("state").GetString());
         Assert.Equal("ok", findings["key"].GetProperty("state").GetString());
         Assert.Equal("link A 127.0.0.1:5999 is free", findings["port"].GetProperty("text").GetString());
@@ -290,11 +290,11 @@ public sealed class CheckTests : IDisposable
         var missing = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999"), "--config", _scratch["none.yaml"]);
 
         Assert.Contains("chmod 0600", open.Output, StringComparison.Ordinal);
-        Assert.Contains("this machine does not have the address", foreign.Output, StringComparison.Ordinal);
+        Assert.Contains("this host does not have that address", foreign.Output, StringComparison.Ordinal);
         Assert.Contains("chmod 0700", foreign.Output, StringComparison.Ordinal);
         Assert.Contains("quorom", typo.Output, StringComparison.Ordinal);
-        Assert.Contains("is taken by another program", busy.Output, StringComparison.Ordinal);
-        Assert.Equal(64, missing.ExitCode); // given twice
+        Assert.Contains("is in use by another program", busy.Output, StringComparison.Ordinal);
+        Assert.Equal(64, missing.ExitCode); // --config is specified twice.
         Assert.All((MbrRun[])[open, foreign, typo, busy], static run => Assert.Equal(2, run.ExitCode));
     }
 
@@ -356,7 +356,7 @@ public sealed class CheckTests : IDisposable
 
             var run = await Doctor(new FrozenConnector(frozen.Id), Configuration(taken.LocalEndPoint!.ToString()!), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "100ms");
 
-            Assert.Contains($"membershipd (process {frozen.Id}) has the socket and the ports, and is stopped", run.Output, StringComparison.Ordinal);
+            Assert.Contains($"membershipd (process {frozen.Id}) holds the socket and the ports but is suspended", run.Output, StringComparison.Ordinal);
             Assert.Contains($"kill -CONT {frozen.Id}", run.Output, StringComparison.Ordinal);
             Assert.DoesNotContain("another program", run.Output, StringComparison.Ordinal);
         }
@@ -366,7 +366,7 @@ public sealed class CheckTests : IDisposable
         }
     }
 
-    /// <summary>A daemon that accepts connections and never says a word.</summary>
+    /// <summary>Simulates a frozen daemon, which accepts connections but never responds.</summary>
     private sealed class FrozenConnector(int process) : Run.IDaemonConnector
     {
         public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => new SilentConnector().ConnectAsync(options, cancellationToken);
@@ -381,15 +381,15 @@ public sealed class CheckTests : IDisposable
         var reload = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
 
         Assert.Equal(CheckState.Critical, mistake.State);
-        Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then once, on any node: mbr config reload"), (reload.State, reload.Fix));
+        Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then run this once on any node: mbr config reload"), (reload.State, reload.Fix));
         Assert.Equal(CheckState.Ok, ClusterFindings.CheckDrift(new ReloadResponse()).State);
     }
 
     [Theory]
-    [InlineData("ring.window", "for ring.window restart membershipd on all nodes at the same time")]
-    [InlineData("link_policy", "for link_policy restart membershipd on all nodes at the same time")]
-    [InlineData("nodes.n4.links", "for nodes.n4.links restart membershipd on all nodes at the same time")]   // an older daemon
-    [InlineData("api.socket", "for api.socket restart membershipd on each node, one after the other")]
+    [InlineData("ring.window", "to apply ring.window, restart membershipd on all nodes at the same time")]
+    [InlineData("link_policy", "to apply link_policy, restart membershipd on all nodes at the same time")]
+    [InlineData("nodes.n4.links", "to apply nodes.n4.links, restart membershipd on all nodes at the same time")]   // An older daemon does not report which node must restart.
+    [InlineData("api.socket", "to apply api.socket, restart membershipd on each node, one at a time")]
     public void No_restart_is_advised_that_parts_the_nodes(string what, string fix)
     {
         var drift = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = what, NeedsRestart = true } } });
@@ -408,7 +408,7 @@ public sealed class CheckTests : IDisposable
             },
         });
 
-        Assert.Equal("for nodes.n3.links, nodes.n4.links restart membershipd on n3, then on n4: until then the others reach each where it is", drift.Fix);
+        Assert.Equal("to apply nodes.n3.links, nodes.n4.links, restart membershipd on n3, then on n4: until then the other nodes reach each at its old address", drift.Fix);
     }
 
     [Fact]

@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr config reload</c> and <c>mbr config diff</c>: what is in force, what it waits for, and who is to do what.</summary>
+/// <summary>Tests <c>mbr config reload</c> and <c>mbr config diff</c>: the active configuration, pending changes and the advice to the operator.</summary>
 public class ClusterConfigurationTests
 {
     private static readonly ConfigurationDifference Token = new() { What = "timing.token", Running = "1s", File = "2s" };
@@ -45,16 +45,16 @@ public class ClusterConfigurationTests
         var run = await Run(daemon, "config reload");
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.Requests);   // first it looks at what that would cost
+        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.Requests);   // A dry run comes first, to find the effects of the change.
         Assert.Equal("""
-            in force -> in the file:
+            changes (active -> file):
               timing.token: 1s -> 2s
-              ring.window: 512KiB -> 1MiB  (only with a restart of all nodes at the same time)
+              ring.window: 512KiB -> 1MiB  (needs a restart of all nodes at the same time)
             the configuration 00000000000000bb is in force on all 3 nodes.
-            for ring.window restart membershipd on all nodes at the same time, with the same file on each: nodes that differ there do not understand each other.
+            to apply ring.window, restart membershipd on all nodes at the same time with the same file: nodes with different values cannot communicate.
 
             """, run.Output);
-        Assert.Equal($"{Waiting.State}\n", run.Error);   // once
+        Assert.Equal($"{Waiting.State}\n", run.Error);   // The progress line is printed only once.
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public class ClusterConfigurationTests
         Assert.False(run.Json.GetProperty("cluster").GetProperty("settled").GetBoolean());
         Assert.Equal("2s", run.Json.GetProperty("differences")[0].GetProperty("file").GetString());
         Assert.Contains("\"MB1312\"", run.Error, StringComparison.Ordinal);
-        Assert.Contains("is not in force after 1ms: waits for n3, whose file is another: copy the file to n3", run.Error, StringComparison.Ordinal);
+        Assert.Contains("is not active after 1ms: waits for n3, whose file is another: copy the file to n3", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public class ClusterConfigurationTests
 
         Assert.Equal(78, run.ExitCode);
         Assert.Equal("in line 3, column 5: m.yaml: quorom is no option.\nin line 7, column 1: m.yaml: x is no option.\n", run.Output);
-        Assert.StartsWith("MB1313 the daemon's configuration has 2 mistakes, the first in line 3, column 5: m.yaml: quorom is no option\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1313 the daemon's configuration file has 2 errors, the first in line 3, column 5: m.yaml: quorom is no option\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public class ClusterConfigurationTests
         var run = await Run(Daemon(new ReloadResponse { Applied = true }), "config reload");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1314 the daemon of n2 (version 0.1.0) took over keys and roles only\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1314 the daemon on n2 (version 0.1.0) reloaded only keys and roles\n", run.Error, StringComparison.Ordinal);
         Assert.Contains("upgrade membershipd on n2", run.Error, StringComparison.Ordinal);
     }
 
@@ -114,12 +114,12 @@ public class ClusterConfigurationTests
 
         Assert.Equal((1, ""), (run.ExitCode, run.Error));
         Assert.Equal("""
-            n1 n2: something else: in force -> in the file
+            n1 n2: differs from the active configuration (active -> file)
               timing.token: 1s -> 2s
-              ring.window: 512KiB -> 1MiB  (only with a restart of all nodes at the same time)
-            n3: what is in force
-            n4: not known, not in this view
-            n5: not known, an older membershipd runs there
+              ring.window: 512KiB -> 1MiB  (needs a restart of all nodes at the same time)
+            n3: matches the active configuration
+            n4: unknown, the node is not in the current view
+            n5: unknown, the node runs an older version of membershipd
             n6: unreadable, line 3: quorom is no option
             waits for n3, whose file is another: copy the file to n3, then mbr config reload.
 
@@ -133,7 +133,7 @@ public class ClusterConfigurationTests
         var json = await Run(Daemon(new ReloadResponse(), Settled), "config diff --json");
 
         Assert.Equal((0, 0), (text.ExitCode, json.ExitCode));
-        Assert.StartsWith("n1 n2 n3: what is in force\n", text.Output, StringComparison.Ordinal);
+        Assert.StartsWith("n1 n2 n3: matches the active configuration\n", text.Output, StringComparison.Ordinal);
         Assert.Equal("in-force", json.Json.GetProperty("files")[2].GetProperty("state").GetString());
     }
 
@@ -149,12 +149,12 @@ public class ClusterConfigurationTests
     public async Task What_waits_for_a_restart_is_told_as_long_as_it_waits()
     {
         var daemon = Daemon(new ReloadResponse { Applied = true, Cluster = Settled }, Settled);
-        daemon.Status!.Problems.Add(new Problem { Id = "restart-needed:n3", About = "n3", Text = "nodes.n3.links waits.", Next = "Restart n3.", Command = "systemctl restart membershipd", On = "n3" });   // Daemon() sets it
+        daemon.Status!.Problems.Add(new Problem { Id = "restart-needed:n3", About = "n3", Text = "nodes.n3.links waits.", Next = "Restart n3.", Command = "systemctl restart membershipd", On = "n3" });   // CreateDaemon sets Status.
 
         var diff = await Run(daemon, "config diff");
         var reload = await Run(daemon, "config reload");
 
-        Assert.Equal((1, "n1 n2 n3: what is in force\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n"), (diff.ExitCode, diff.Output));
+        Assert.Equal((1, "n1 n2 n3: matches the active configuration\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n"), (diff.ExitCode, diff.Output));
         Assert.Equal(0, reload.ExitCode);
         Assert.EndsWith("on all 3 nodes.\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n", reload.Output, StringComparison.Ordinal);
     }

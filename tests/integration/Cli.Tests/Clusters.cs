@@ -2,10 +2,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>States of a cluster as a daemon reports them.</summary>
+/// <summary>Sample status responses, as a daemon would report them.</summary>
 internal static class Clusters
 {
-    /// <summary>Five nodes, two links, seen from n2, all well for 3 h 12 min.</summary>
+    /// <summary>Returns n2's status of a five-node cluster with two links that has been healthy for 3 h 12 min.</summary>
     public static GetStatusResponse Healthy()
     {
         const long age = ((3 * 60) + 12) * 60_000L;
@@ -18,7 +18,7 @@ internal static class Clusters
         return status;
     }
 
-    /// <summary>Quorate without n3, and link B to n4 is down.</summary>
+    /// <summary>Returns n2's status of a quorate cluster in which n3 is missing and link B to n4 is down.</summary>
     public static GetStatusResponse Degraded()
     {
         var status = Status(ClusterState.Degraded, self: 2, members: [1, 2, 4, 5], 14_000);
@@ -43,7 +43,7 @@ internal static class Clusters
         return status;
     }
 
-    /// <summary>The minority of a split, seen from n4.</summary>
+    /// <summary>Returns n4's status in the minority partition (n4 and n5) of a five-node cluster.</summary>
     public static GetStatusResponse NoQuorum()
     {
         var status = Status(ClusterState.NoQuorum, self: 4, members: [4, 5], 14_000);
@@ -67,7 +67,7 @@ internal static class Clusters
         return status;
     }
 
-    /// <summary>n1 does not hear n2 on its only link, n2 hears n1; between n2 and n3 n3 is deaf.</summary>
+    /// <summary>Returns n1's status with one-way link failures: n2 receives from n1, but neither n1 nor n3 receives from n2. Each node has one link.</summary>
     public static GetStatusResponse OneWay()
     {
         var status = Status(ClusterState.Degraded, self: 1, members: [1, 3], 12_000, nodes: 3);
@@ -82,7 +82,7 @@ internal static class Clusters
         return status;
     }
 
-    /// <summary>A view as a daemon sends it.</summary>
+    /// <summary>Creates a view as a daemon would send it.</summary>
     public static View View(ulong revision, uint[] members, bool transitional = false, uint[]? joined = null, uint[]? left = null)
     {
         var id = $"{members[0]}.{41 + revision:x}.9f3c51d0";

@@ -5,8 +5,8 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The process beside <c>mbr lock run</c>, with this test in the place of <c>mbr</c>. Its commands leave something behind that nobody is the parent of, in a session of its own.</summary>
-[Collection(AloneCollection.Name)]   // the process beside it gets all connections of this one: those of other tests too
+/// <summary>Tests the guard process that supervises the command of <c>mbr lock run</c>. The test plays the role of <c>mbr</c>. The commands leave an orphan process in a separate session.</summary>
+[Collection(AloneCollection.Name)]   // The guard inherits all connections of this process, including those of other tests.
 public sealed class CommandGuardTests : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -58,7 +58,7 @@ public sealed class CommandGuardTests : IDisposable
     [Fact]
     public async Task A_command_of_another_user_that_cannot_be_asked_is_waited_for()
     {
-        if (!Environment.IsPrivilegedProcess) return;   // only root can start one
+        if (!Environment.IsPrivilegedProcess) return;   // Only root can start a command as another user.
         var (program, begun) = (Path.Combine(_folder, "mbr"), Path.Combine(_folder, "begun"));
         await File.WriteAllTextAsync(program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
@@ -80,16 +80,16 @@ public sealed class CommandGuardTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>Returns the process that was left behind, when it is there.</summary>
-    /// <param name="script">What the command does once it is known here.</param>
-    /// <param name="before">What it has done by then.</param>
+    /// <summary>Runs a command under the guard, waits until the command has started its orphan process, and returns that process.</summary>
+    /// <param name="script">The shell code that the command runs after the test has identified the orphan.</param>
+    /// <param name="before">The shell code that the command runs before it starts the orphan.</param>
     private async Task<ProcessKey> RunAsync(string script, string before = "")
     {
         var file = Path.Combine(_folder, "left");
         var leave = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; do sleep 0.01; done";
         _time.Write(CommandDeadline.TimestampAfter(Limit));
         _guard.SendRequest(new GuardRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{leave}; {script}"]), _time);
-        for (var until = CommandDeadline.TimestampAfter(Limit); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "nothing was started");
+        for (var until = CommandDeadline.TimestampAfter(Limit); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "the command did not start its orphan process");
         var left = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
         await File.WriteAllTextAsync($"{file}.known", "");
         return left;

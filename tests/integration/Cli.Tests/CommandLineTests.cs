@@ -2,7 +2,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The frame around all commands: usage errors, the error format, the catalogue.</summary>
+/// <summary>Tests the behavior that all commands share: usage errors, the error format and the error catalogue.</summary>
 public sealed class CommandLineTests
 {
     [Theory]
@@ -13,31 +13,31 @@ public sealed class CommandLineTests
         var run = await MbrRun.Of(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
-        Assert.StartsWith("MB1001 wrong command line: ", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1001 invalid command line: ", run.Error, StringComparison.Ordinal);
         Assert.Contains("--help", run.Error, StringComparison.Ordinal);
         Assert.Empty(run.Output);
     }
 
     [Theory]
     [InlineData("staus", "mbr has no command staus. Did you mean status?")]
-    [InlineData("quorum", "mbr quorum needs one of its commands: status, watch, ")]
-    [InlineData("node --json", "mbr node needs one of its commands: list, ")]
+    [InlineData("quorum", "mbr quorum requires a subcommand: status, watch, ")]
+    [InlineData("node --json", "mbr node requires a subcommand: list, ")]
     [InlineData("config chek m.yaml", "mbr config has no command chek. Did you mean check?")]
-    [InlineData("check everything", "mbr check has no command everything. There are problems, quorum, links, resources")]
+    [InlineData("check everything", "mbr check has no command everything. Valid choices: problems, quorum, links, resources")]
     [InlineData("status --jsn", "mbr status has no option --jsn. Did you mean --json?")]
-    [InlineData("version now", "mbr version does not know what to do with now")]
+    [InlineData("version now", "mbr version does not accept the argument now")]
     [InlineData("demo --script tuor", "--script is tuor. Did you mean tour?")]
-    [InlineData("check quorum --format xml", "--format is xml. There are ")]
+    [InlineData("check quorum --format xml", "--format is xml. Valid choices: ")]
     [InlineData("demo --nodes x", "--nodes is x, not a number")]
     [InlineData("check quorum --warn x", "--warn is x, not a number")]
     [InlineData("completion tcsh", "SHELL is tcsh. ")]
-    [InlineData("--json version", "--json stands before the command")]
+    [InlineData("--json version", "--json must follow the command")]
     public async Task A_wrong_word_is_named_with_the_one_that_was_probably_meant(string line, string problem)
     {
         var run = await MbrRun.Of(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
-        Assert.Contains($"wrong command line: {problem}", run.Error, StringComparison.Ordinal);
+        Assert.Contains($"invalid command line: {problem}", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("System.", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("\\x", run.Error, StringComparison.Ordinal);
     }
@@ -54,7 +54,7 @@ public sealed class CommandLineTests
         var run = await MbrRun.Of(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
 
         Assert.Equal(64, run.ExitCode);
-        Assert.Contains($"wrong command line: the name of a lock has 1 to 255 bytes, and this one has {length}", run.Error, StringComparison.Ordinal);
+        Assert.Contains($"invalid command line: a lock name must be 1 to 255 bytes long, but this one is {length} bytes", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class CommandLineTests
         var option = await MbrRun.Of(new FakeConnector(), "quorum", "watch", "--help");
 
         Assert.Equal((0, option.Output), (word.ExitCode, word.Output));
-        Assert.Contains("Show the current verdict", word.Output, StringComparison.Ordinal);
+        Assert.Contains("Show the current quorum state", word.Output, StringComparison.Ordinal);
     }
 
     [Fact]

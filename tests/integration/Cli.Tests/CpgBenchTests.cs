@@ -4,14 +4,14 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>The benchmark of process groups: its bytes, what it measures, and that it finds what is wrong.</summary>
+/// <summary>Tests <c>mbr bench cpg</c>, the process group benchmark: protobuf parsing, measurements and error detection.</summary>
 public sealed class CpgBenchTests
 {
     [Fact]
     public void Fields_are_read_where_they_lie_and_unknown_ones_skipped()
     {
         var message = new GroupMessage { Handle = 1, Counter = ulong.MaxValue, Payload = ByteString.CopyFromUtf8("text"), RingId = "r" };
-        var reader = new WireReader([.. message.ToByteArray(), 0xa9, 1, 1, 2, 3, 4, 5, 6, 7, 8, 0xa5, 1, 1, 2, 3, 4]);   // fixed64 and fixed32 of a later version
+        var reader = new WireReader([.. message.ToByteArray(), 0xa9, 1, 1, 2, 3, 4, 5, 6, 7, 8, 0xa5, 1, 1, 2, 3, 4]);   // Appends a fixed64 and a fixed32 field, as a later version might.
         List<int> fields = [];
         while (reader.Next())
         {
@@ -146,7 +146,7 @@ public sealed class CpgBenchTests
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>A daemon in memory with one group of one member, which orders at once.</summary>
+    /// <summary>An in-memory daemon with a single one-member group. It orders each message immediately.</summary>
     private sealed class LoopGroup
     {
         private ulong _ordered;
@@ -154,26 +154,26 @@ public sealed class CpgBenchTests
 
         public BrakedClock Clock { get; init; } = new(TimeSpan.FromMicroseconds(100));
 
-        /// <summary>How often a message is delivered.</summary>
+        /// <summary>Returns how many times the message with a given sequence number is delivered.</summary>
         public Func<ulong, int> Copies { get; init; } = static _ => 1;
 
-        /// <summary>In place of this message the member is cut off; 0: never.</summary>
+        /// <summary>The sequence number at which the member is disconnected instead of receiving the message, or 0 for never.</summary>
         public ulong CutAt { get; init; }
 
-        /// <summary>Why nobody can join; null: everybody can.</summary>
+        /// <summary>The reason with which every join is rejected, or null to accept joins.</summary>
         public string? Refuses { get; init; }
 
         public ulong Ordered => Volatile.Read(ref _ordered);
 
-        /// <summary>Most messages of one request.</summary>
+        /// <summary>The largest number of messages in one send request.</summary>
         public int MostUnderWay { get; private set; }
 
         public string Program { get; private set; } = "";
 
-        /// <summary>Joins of members that say they stall.</summary>
+        /// <summary>The number of joins by the benchmark's deliberately stalled members.</summary>
         public int StalledJoins { get; private set; }
 
-        /// <summary>Reads by such members.</summary>
+        /// <summary>The number of flow control credits that stalled members sent during the run. A credit means that the member has read.</summary>
         public int StalledReads { get; private set; }
 
         public MbrSetup Setup() => new(FakeConnector.To(new FakeDaemon

@@ -2,7 +2,7 @@ using Membership.Cli.Text;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Durations and sizes as people write them.</summary>
+/// <summary>Tests the parsing of durations and sizes on the command line.</summary>
 public sealed class DurationTests
 {
     [Theory]

@@ -8,101 +8,101 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>A daemon without a ring, in memory or behind a real socket: answers with what the test put in.</summary>
+/// <summary>A fake daemon without a ring that returns the responses configured by the test. It runs in memory or on a real socket.</summary>
 internal sealed class FakeDaemon
 {
-    /// <summary>The answer to GetStatus; null never answers.</summary>
+    /// <summary>The response to GetStatus. If null, the call never completes.</summary>
     public GetStatusResponse? Status { get; set; }
 
-    /// <summary>What WatchViews yields; afterwards it stays open unless <see cref="StreamsEnd"/>.</summary>
+    /// <summary>The views that WatchViews streams. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
     public List<View> Views { get; } = [];
 
-    /// <summary>What Subscribe yields, numbered; afterwards it stays open unless <see cref="StreamsEnd"/>.</summary>
+    /// <summary>The responses that Subscribe streams, with consecutive positions. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
     public List<SubscribeResponse> Stream { get; } = [];
 
-    /// <summary>What Subscribe yields behind <see cref="Stream"/>.</summary>
+    /// <summary>Produces further Subscribe responses after those in <see cref="Stream"/>.</summary>
     public Func<CancellationToken, IAsyncEnumerable<SubscribeResponse>>? Live { get; set; }
 
-    /// <summary>Streams end after their last item, as on a shutdown.</summary>
+    /// <summary>Whether streams end after their last item, as they do when a daemon shuts down.</summary>
     public bool StreamsEnd { get; set; }
 
-    /// <summary>What every call fails with.</summary>
+    /// <summary>The error with which every call fails, or null.</summary>
     public RpcException? Failure { get; set; }
 
-    /// <summary>Makes the receipt of a message; the default orders it on ring 1.2a.9f3c51d0, null gives none.</summary>
+    /// <summary>Creates the delivery receipt for a message. The default orders the message on ring 1.2a.9f3c51d0. If null, no receipts are sent.</summary>
     public Func<ulong, byte[], DeliveryLevel, Receipt>? Receipt { get; set; } = static (counter, _, _) =>
         new Receipt { Counter = counter, RingId = "1.2a.9f3c51d0", Seq = counter + 1, Index = 0, TNs = (long)counter * 1000 };
 
     /// <summary>Payloads received by Multicast, in order.</summary>
     public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> Received { get; } = [];
 
-    /// <summary>What WatchQuorum yields; GetQuorum answers with the last. Without one GetQuorum never answers.</summary>
+    /// <summary>The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.</summary>
     public List<Quorum> Verdicts { get; } = [];
 
-    /// <summary>All groups of the cluster, by name.</summary>
+    /// <summary>All process groups of the cluster, sorted by name.</summary>
     public List<Group> GroupList { get; } = [];
 
-    /// <summary>What WatchGroup yields; afterwards it stays open unless <see cref="StreamsEnd"/>.</summary>
+    /// <summary>The responses that WatchGroup streams. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
     public List<WatchGroupResponse> GroupEvents { get; } = [];
 
-    /// <summary>How WatchGroup ends after these; null: as above.</summary>
+    /// <summary>The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="StreamsEnd"/> applies.</summary>
     public RpcException? WatchEnds { get; set; }
 
-    /// <summary>Requests that change or watch something, and those of group sessions but for credit, in order.</summary>
+    /// <summary>The recorded requests in order: those that change or watch something, and all group session requests except flow control credits.</summary>
     public ConcurrentQueue<object> Requests { get; } = [];
 
-    /// <summary>Answers one request of the group session of a program; null is no answer.</summary>
+    /// <summary>Handles one group session request, given the client's name. Returns null to send no response.</summary>
     public Func<string, GroupRequest, GroupResponse?> OnGroupRequest { get; set; } = static (_, _) => null;
 
-    /// <summary>The resources now; null: a daemon from before them.</summary>
+    /// <summary>The current resource table, or null to simulate an older daemon without resource support.</summary>
     public ResourceTable? Resources { get; set; }
 
-    /// <summary>What WatchResources yields behind <see cref="Resources"/>; afterwards it stays open.</summary>
+    /// <summary>The tables that WatchResources streams after <see cref="Resources"/>. The stream then stays open.</summary>
     public List<ResourceTable> ResourceSteps { get; } = [];
 
-    /// <summary>What a request does to a copy of <see cref="Resources"/>, which takes its place.</summary>
+    /// <summary>Applies a request to a copy of <see cref="Resources"/>. The copy then becomes the current table.</summary>
     public Action<object, ResourceTable> OnResourceChange { get; set; } = static (_, _) => { };
 
-    /// <summary>The answer to why a resource is where it is.</summary>
+    /// <summary>The response to ExplainResource, which explains the placement of a resource.</summary>
     public ExplainResourceResponse Explanation { get; set; } = new();
 
-    /// <summary>The machines now; null: a daemon from before fencing.</summary>
+    /// <summary>The current power and fencing state of the nodes, or null to simulate an older daemon without fencing support.</summary>
     public MachineTable? Machines { get; set; }
 
-    /// <summary>What WatchMachines yields behind <see cref="Machines"/>; afterwards it stays open.</summary>
+    /// <summary>The tables that WatchMachines streams after <see cref="Machines"/>. The stream then stays open.</summary>
     public List<MachineTable> MachineSteps { get; } = [];
 
-    /// <summary>What an operator's word does to a copy of <see cref="Machines"/>, which takes its place.</summary>
+    /// <summary>Applies an operator's power request to a copy of <see cref="Machines"/>. The copy then becomes the current table.</summary>
     public Action<SwitchMachineRequest, MachineTable> OnSwitch { get; set; } = static (_, _) => { };
 
-    /// <summary>What the power devices say.</summary>
+    /// <summary>The response to TestMachine: the power state that the fence devices report.</summary>
     public TestMachineResponse PowerTest { get; set; } = new();
 
-    /// <summary>What was switched off, the latest first.</summary>
+    /// <summary>The past fencing operations, newest first.</summary>
     public List<SwitchedOff> Shots { get; } = [];
 
-    /// <summary>Called when the daemon is asked to leave.</summary>
+    /// <summary>Called when the daemon receives a request to leave the cluster.</summary>
     public Action OnLeave { get; set; } = static () => { };
 
-    /// <summary>The answer to Reload; null never answers.</summary>
+    /// <summary>The response to Reload. If null, the call never completes.</summary>
     public ReloadResponse? Reload { get; set; } = new();
 
-    /// <summary>The answers to GetConfiguration, one after the other, the last for ever; empty: a daemon from before it.</summary>
+    /// <summary>The successive responses to GetConfiguration. The last one is repeated. An empty queue simulates an older daemon without this call.</summary>
     public Queue<GetConfigurationResponse> Configurations { get; } = [];
 
-    /// <summary>Answers to who the caller is.</summary>
+    /// <summary>Handles WhoAmI, which returns the caller's identity and role.</summary>
     public Func<WhoAmIRequest, WhoAmIResponse> WhoAmI { get; set; } = static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
 
-    /// <summary>Tells what happened; null: the daemon is older than that.</summary>
+    /// <summary>Handles GetHistory. If null, the fake simulates an older daemon without an event history.</summary>
     public Func<GetHistoryRequest, GetHistoryResponse>? History { get; init; }
 
-    /// <summary>Answers what if; null: the daemon is older than that.</summary>
+    /// <summary>Handles what-if simulation requests. If null, the fake simulates an older daemon without them.</summary>
     public Func<SimulateRequest, SimulateResponse>? WhatIf { get; init; }
 
-    /// <summary>What a daemon says when it refuses.</summary>
+    /// <summary>Creates the gRPC error with which a daemon rejects a call.</summary>
     public static RpcException Error(StatusCode code, string detail) => new(new global::Grpc.Core.Status(code, detail));
 
-    /// <summary>Calls to it without a socket.</summary>
+    /// <summary>A call invoker that reaches this fake in memory, without a socket.</summary>
     public InMemoryCallInvoker Calls => new(static () => CancellationToken.None, binder =>
     {
         MembershipService.BindService(binder, new RingCalls(this));
@@ -116,7 +116,7 @@ internal sealed class FakeDaemon
         if (WhatIf is not null) WhatIfService.BindService(binder, new WhatIfCalls(this));
     });
 
-    /// <summary>Listens with these settings.</summary>
+    /// <summary>Starts a real gRPC server for the ring, quorum and group services of this fake.</summary>
     public Task<GrpcServer> ServeAsync(GrpcServerSettings settings) => GrpcServer.StartAsync(settings, endpoints =>
     {
         endpoints.MapGrpcService(new RingCalls(this));
@@ -282,7 +282,7 @@ internal sealed class FakeDaemon
 
     private sealed class HistoryCalls(FakeDaemon daemon) : HistoryService.HistoryServiceBase
     {
-        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.History!(request), context);   // bound only then
+        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.History!(request), context);   // The service is bound only if History is set.
 
         public override Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context) =>
             daemon.AnswerAsync(() => new GetDecisionsResponse { File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n") }, context);
@@ -290,7 +290,7 @@ internal sealed class FakeDaemon
 
     private sealed class WhatIfCalls(FakeDaemon daemon) : WhatIfService.WhatIfServiceBase
     {
-        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.WhatIf!(request), context);   // bound only then
+        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.WhatIf!(request), context);   // The service is bound only if WhatIf is set.
     }
 
     private sealed class FencingCalls(FakeDaemon daemon) : FencingService.FencingServiceBase
@@ -321,7 +321,7 @@ internal sealed class FakeDaemon
 
     private sealed class GroupCalls(FakeDaemon daemon) : GroupService.GroupServiceBase
     {
-        private const int Page = 2; // small, so that a test sees several
+        private const int Page = 2; // Small, so that tests cover pagination.
 
         public override Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, ServerCallContext context) => daemon.AnswerAsync(
             () =>
@@ -357,15 +357,15 @@ internal sealed class FakeDaemon
     }
 }
 
-/// <summary>Connects to fake daemons by the path they are asked for at.</summary>
+/// <summary>Connects to in-memory fake daemons, selected by socket path.</summary>
 internal sealed class FakeConnector : IDaemonConnector
 {
     private readonly Dictionary<string, FakeDaemon> _daemons = [];
 
-    /// <summary>A connector that reaches one daemon at the default socket.</summary>
+    /// <summary>Creates a connector with one daemon at the default socket path.</summary>
     public static FakeConnector To(FakeDaemon daemon) => new FakeConnector().Add(CommonOptions.DefaultSocket, daemon);
 
-    /// <summary>Adds a daemon at a path.</summary>
+    /// <summary>Registers a daemon at a socket path.</summary>
     public FakeConnector Add(string socket, FakeDaemon daemon)
     {
         _daemons.Add(socket, daemon);
@@ -380,7 +380,7 @@ internal sealed class FakeConnector : IDaemonConnector
     public int? GetListenerProcessId(string socket) => Environment.ProcessId;
 }
 
-/// <summary>Connects to a daemon that accepts and never says a word.</summary>
+/// <summary>Simulates a daemon that accepts the connection but never responds.</summary>
 internal sealed class SilentConnector : IDaemonConnector
 {
     public async Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)

@@ -5,10 +5,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr fence</c>: what is shown of machines, and how the name is typed before one is switched off.</summary>
+/// <summary>Tests <c>mbr fence</c>: the output for nodes and fence devices, and the confirmation before a node is powered off.</summary>
 public sealed class FenceTests
 {
-    // n2 has two supplies and a management board; nobody reaches the device of n3.
+    // n2 has two PDU outlets (redundant power supplies) and a BMC as fallback. No node can reach the fence device of n3.
     private static FakeDaemon Daemon()
     {
         var daemon = new FakeDaemon
@@ -43,7 +43,7 @@ public sealed class FenceTests
         static PowerDevice Device(uint level, string agent, string address) => new() { Level = level, Agent = agent, Address = address };
     }
 
-    /// <summary>It is switched off in two steps.</summary>
+    /// <summary>Creates a daemon that carries out a power request for n2, reporting two further state changes.</summary>
     private static FakeDaemon Obedient()
     {
         var daemon = Daemon();
@@ -76,8 +76,8 @@ public sealed class FenceTests
              NODE  STATE  ANSWERS        WATCHDOG  DEVICE
              n1    on     -              10s       -
              n2    on     n1, 1m02s ago  -         fence_apc 10.0.9.1 plug 3 + fence_apc 10.0.9.2 plug 3, else fence_ipmilan 10.0.9.12
-             n3    on     nobody         -         fence_ipmilan 10.0.9.13
-             │ n3: its power devices do not answer n1: no route to 10.0.9.13.
+             n3    on     none            -         fence_ipmilan 10.0.9.13
+             │ n3: its fence devices do not respond to n1: no route to 10.0.9.13.
 
             """, run.Output);
     }
@@ -103,9 +103,9 @@ public sealed class FenceTests
         daemon.PowerTest = new TestMachineResponse { Answer = PowerAnswer.Unknown, Reason = "no route to 10.0.9.13." };
         var silent = await Run(daemon, "fence", "test", "n3");
 
-        Assert.Equal(("n2 is on, say its power devices after 0.4s: fence_apc 10.0.9.1 says on\n", 0), (on.Output, on.ExitCode));
+        Assert.Equal(("n2 is on according to its fence devices (took 0.4s): fence_apc 10.0.9.1 says on\n", 0), (on.Output, on.ExitCode));
         Assert.Equal(1, silent.ExitCode);
-        Assert.StartsWith("MB1322 the power devices of n3 do not say whether it is on: no route to 10.0.9.13\n", silent.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", silent.Error, StringComparison.Ordinal);
         Assert.Equal([new TestMachineRequest { Node = 2 }, new TestMachineRequest { Node = 3 }], daemon.Requests);
     }
 
@@ -117,7 +117,7 @@ public sealed class FenceTests
 
         var run = await MbrRun.With(setup with { Typed = "n2\n" }, "fence", "off", "n2");
 
-        Assert.Equal("db will move away from n2 first, as far as another node can run it; what cannot leave ends with the machine.\nType n2 to switch it off: ", run.Error);
+        Assert.Equal("db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ", run.Error);
         Assert.Equal("n2: what runs there moves away first\nn2 is switching off\nn2 is off\n", run.Output);
         Assert.Equal((0, new SwitchMachineRequest { Node = 2 }), (run.ExitCode, Assert.Single(daemon.Requests)));
     }
@@ -130,14 +130,14 @@ public sealed class FenceTests
 
         var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { Typed = "" }, "fence", "off", "n2");
 
-        Assert.Contains("Without n2 this side has 1 of 2 votes that it needs: it loses quorum, and everything stops.\n", run.Error, StringComparison.Ordinal);
+        Assert.Contains("Without n2, this partition has 1 of the 2 votes it needs. It will lose quorum and all resources will stop.\n", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("n1\n", null, "MB1018 n2 was not switched off: n1 is not its name\n")]
-    [InlineData("\n", null, "MB1018 n2 was not switched off: nothing was typed\n")]
-    [InlineData(null, "n1", "MB1018 n2 was not switched off: n1 is not its name\n")]
-    [InlineData(null, null, "MB1018 n2 was not switched off: its name has to be typed again, and standard input is no terminal\n")]
+    [InlineData("n1\n", null, "MB1018 n2 was not powered off: n1 does not match the node name\n")]
+    [InlineData("\n", null, "MB1018 n2 was not powered off: no name was entered\n")]
+    [InlineData(null, "n1", "MB1018 n2 was not powered off: n1 does not match the node name\n")]
+    [InlineData(null, null, "MB1018 n2 was not powered off: confirmation is required, but standard input is not a terminal\n")]
     public async Task Whoever_does_not_type_its_name_switches_nothing_off(string? typed, string? yes, string error)
     {
         var daemon = Daemon();
@@ -170,7 +170,7 @@ public sealed class FenceTests
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
-        Assert.StartsWith("MB1320 n2 is not off after 50ms: n2 is going off; the last attempt: fence_apc 10.0.9.1 says ok, and the machine is on\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1320 n2 is not powered off after 50ms: n2 is going off; last attempt: fence_apc 10.0.9.1 says ok, and the machine is on\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -182,7 +182,7 @@ public sealed class FenceTests
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1321 n2 is not off: n2 is on; the last attempt: fence_apc 10.0.9.1 says on\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1321 n2 was not powered off: n2 is on; last attempt: fence_apc 10.0.9.1 says on\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -201,12 +201,12 @@ public sealed class FenceTests
 
         Assert.Equal(
             """
-             2026-01-02 12:00:00  n3 by n1: it was missing, and db could start elsewhere only when it was off. It is under way.
-             2026-01-01 12:00:00  n2, while this node was away. Then: it is off.
+             2026-01-02 12:00:00  n3 by n1: it was missing, and db could start elsewhere only when it was off. In progress.
+             2026-01-01 12:00:00  n2, while this node was not a member. Outcome: it is off.
 
             """, run.Output);
         Assert.Equal("n1", json.Json.GetProperty("events")[0].GetProperty("by").GetString());
-        Assert.Equal(" this node knows of no machine that was switched off\n", none.Output);
+        Assert.Equal(" this node has no record of any fencing operation\n", none.Output);
     }
 
     [Fact]
@@ -215,7 +215,7 @@ public sealed class FenceTests
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, "fence", "list");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1323 the daemon of n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1323 the daemon on n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>Keys and configurations: what is written, and that nothing is ever overwritten.</summary>
+/// <summary>Tests the commands that write and check key and configuration files, including that they never overwrite a file.</summary>
 public sealed class FileTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -62,10 +62,10 @@ public sealed class FileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("1 active", "2 words instead of three")]
+    [InlineData("1 active", "expected three fields, found 2 fields")]
     [InlineData("0 active AAAA", "not a number from 1 to 255")]
     [InlineData("1 secret AAAA", "neither active nor accepted")]
-    [InlineData("1 active AAAA", "not base64 of 32 bytes")]
+    [InlineData("1 active AAAA", "not 32 bytes in base64")]
     public async Task A_damaged_key_file_is_named_with_its_line_and_without_its_secret(string line, string problem)
     {
         await File.WriteAllTextAsync(_scratch["old"], "# comment\n" + line + "\n");
@@ -121,21 +121,21 @@ public sealed class FileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("n1", "there is no =")]
-    [InlineData("n 1=10.0.0.1", "the name is not")]
+    [InlineData("n1", "the = between name and address is missing")]
+    [InlineData("n 1=10.0.0.1", "the name must start with a letter or digit")]
     [InlineData("n1=host:5405", "not an address")]
     [InlineData("n1=5", "not an address")]
-    [InlineData("n1=10.0.0.1,n1=10.0.0.2", "n1 is there twice")]
-    [InlineData("n1=10.0.0.1,n2=10.0.0.1", "10.0.0.1:5405 is there twice")]
+    [InlineData("n1=10.0.0.1,n1=10.0.0.2", "the name n1 is used twice")]
+    [InlineData("n1=10.0.0.1,n2=10.0.0.1", "10.0.0.1:5405 is used twice")]
     [InlineData("n1=10.0.0.1,n2=10.0.0.2+10.0.1.2", "2 links, but n1 has 1")]
     [InlineData("n1=10.0.0.1+10.0.0.2,n2=10.0.0.3", "1 link, but n1 has 2")]
     [InlineData("n1=192.168.010.020", "not an address")]
     [InlineData("n1=10.0.1", "not an address")]
-    [InlineData("n1=0.0.0.0", "0.0.0.0 is the address of every interface")]
+    [InlineData("n1=0.0.0.0", "0.0.0.0 is the wildcard address")]
     [InlineData("n1=[fe80::1]:5405", "link-local")]
-    [InlineData("n1=10.0.0.1,n2=fd00::2", "[fd00::2]:5405 is an IPv6 address, and 10.0.0.1:5405 of n1 is an IPv4 address")]
+    [InlineData("n1=10.0.0.1,n2=fd00::2", "[fd00::2]:5405 is an IPv6 address, but 10.0.0.1:5405 of n1 is an IPv4 address")]
     [InlineData("n1=10.0.0.1+fd00::1,n2=10.0.0.2+10.0.1.2", "10.0.1.2:5405 is an IPv4 address")]
-    [InlineData("n1=10.0.0.1,n2=127.0.0.2", "127.0.0.2:5405 is an IPv4 loopback address, and 10.0.0.1:5405 of n1 is an IPv4 address")]
+    [InlineData("n1=10.0.0.1,n2=127.0.0.2", "127.0.0.2:5405 is an IPv4 loopback address, but 10.0.0.1:5405 of n1 is an IPv4 address")]
     public async Task A_wrong_node_list_says_where_and_why(string nodes, string problem)
     {
         var run = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", nodes);
@@ -155,7 +155,7 @@ public sealed class FileTests : IDisposable
         var written = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", Nodes(64));
 
         Assert.Equal((64, 0), (refused.ExitCode, written.ExitCode));
-        Assert.Contains("one more than 64 nodes", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("a cluster can have at most 64 nodes", refused.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class FileTests : IDisposable
         var run = await Run("key", "generate", "--out", _scratch["9"], "--accepted", _scratch["8"]);
 
         Assert.Equal((0, 64), (old.ExitCode, run.ExitCode));
-        Assert.Contains("are more than 8, the most of a cluster", run.Error, StringComparison.Ordinal);
+        Assert.Contains("exceed the limit of 8 keys per cluster", run.Error, StringComparison.Ordinal);
         Assert.False(File.Exists(_scratch["9"]));
     }
 

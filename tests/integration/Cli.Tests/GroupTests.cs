@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Groups: lists, the event lines byte for byte, and sending with receipts.</summary>
+/// <summary>Tests <c>mbr group</c>: listing groups, the exact format of event lines, and sending with delivery receipts.</summary>
 public sealed class GroupTests
 {
     private const string Hello16 = "2cf24dba5fb0a30e"; // sha256("hello"), first 16 digits
@@ -108,7 +108,7 @@ public sealed class GroupTests
             {"event":"membership","group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1}],"joined":[],"left":[{"node":2,"pid":11,"session":1}],"reason":"process-down","t_ns":1}
 
             """, run.Output);
-        Assert.Equal(1, run.ExitCode); // the daemon ended the stream
+        Assert.Equal(1, run.ExitCode); // The daemon closed the stream.
         Assert.Contains("MB1503", run.Error, StringComparison.Ordinal);
     }
 
@@ -204,7 +204,7 @@ public sealed class GroupTests
         Assert.Contains("MB1303", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>A daemon that orders what a session sends.</summary>
+    /// <summary>Creates a daemon that accepts a group session and returns a receipt for each message.</summary>
     private static FakeDaemon Ordering(Func<ulong, Receipt>? receipt = null)
     {
         var daemon = Daemon();
@@ -218,7 +218,7 @@ public sealed class GroupTests
                 Events =
                 {
                     new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Group = request.Join.Group, Members = { Member(2, 11) }, Joined = { Member(2, 11) } } },
-                    Message(3, Member(1, 9)), // of another member
+                    Message(3, Member(1, 9)), // a message from another member
                 },
             },
             GroupRequest.RequestOneofCase.Send => new GroupResponse

@@ -6,10 +6,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>mbr under the names of heartbeat's commands: their words, their exit codes, and what they do to resources.</summary>
+/// <summary>Tests the heartbeat compatibility commands (hb_standby, hb_takeover, cl_status): their output, exit codes and effect on resources.</summary>
 public sealed class HeartbeatCommandTests
 {
-    /// <summary>Two machines, seen from n1. At home: web on n1 with an address that it brings, mail on n2, and batch nowhere. All run on the node that is given.</summary>
+    /// <summary>Creates n1's daemon in a two-node cluster. The group of web-ip and web prefers n1, mail prefers n2, and batch has no preference. All resources run on <paramref name="owner"/>.</summary>
     private static FakeDaemon Daemon(uint owner, uint movedTo = 0, bool failsBack = false)
     {
         var status = Clusters.OneWay();
@@ -113,7 +113,7 @@ public sealed class HeartbeatCommandTests
         var run = await Run(daemon, "hb_standby");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
-        Assert.StartsWith("MB1316 not moved: web-ip (n2 is in standby); mail (an operator holds it until mbr resource release mail); batch (n2 is in standby)\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; undo that with mbr resource release mail); batch (n2 is in standby)\n", run.Error, StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
     }
 
@@ -138,7 +138,7 @@ public sealed class HeartbeatCommandTests
         var none = await Run(new FakeConnector(), "hb_takeover");
 
         Assert.Equal(65, minority.ExitCode);
-        Assert.StartsWith("MB1304 the daemon cannot do this now: this side has no quorum", minority.Error, StringComparison.Ordinal);
+        Assert.StartsWith("MB1304 the daemon cannot perform this operation now: this partition has no quorum", minority.Error, StringComparison.Ordinal);
         Assert.Equal(3, none.ExitCode);
         Assert.StartsWith("MB1201 cannot reach the daemon", none.Error, StringComparison.Ordinal);
     }
@@ -212,8 +212,8 @@ public sealed class HeartbeatCommandTests
         Assert.Equal("none\n", await Held(1, 2, 2, 2));
         Assert.Equal("local\n", await Held(1, 1, 2, 2));
         Assert.Equal("foreign\n", await Held(1, 2, 1, 2));
-        Assert.Equal("all\n", await Held(1, 1, 1, 2));   // some of both kinds
-        Assert.Equal("all\n", await Held(1, 1, 0, 0));   // whatever runs at all
+        Assert.Equal("all\n", await Held(1, 1, 1, 2));   // The node holds both local and foreign groups.
+        Assert.Equal("all\n", await Held(1, 1, 0, 0));   // The node holds every group that is running.
         Assert.Equal("transition\n", await Held(2, 1, 1, 1));
 
         static async Task<string> Held(uint wanted, uint web, uint mail, uint batch)
