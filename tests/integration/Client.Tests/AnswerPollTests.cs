@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>When a program spends processor time on waiting for a lock.</summary>
+/// <summary>Tests when a client spins, instead of sleeping, while it waits for the response to a lock request.</summary>
 public sealed class AnswerPollTests
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMicroseconds(300);
@@ -44,7 +44,7 @@ public sealed class AnswerPollTests
     public void A_time_that_makes_no_sense_is_refused(int milliseconds) =>
         Assert.StartsWith("LockPollMax is", Assert.Single(new MembershipClientOptions { LockPollMax = TimeSpan.FromMilliseconds(milliseconds) }.Check()), StringComparison.Ordinal);
 
-    // True: it began by looking.
+    // Simulates one wait and returns true if the wait began by spinning.
     private static bool Waits(ResponseSpinPolicy poll, bool hasAsked, TimeSpan took)
     {
         poll.BeginWait(hasAsked);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A certificate that has ended is named: the server would only close the connection.</summary>
+/// <summary>Tests that the client itself reports its expired certificate, because the server would only close the connection.</summary>
 public sealed class EndedCertificateTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ended-").FullName;
@@ -24,6 +24,6 @@ public sealed class EndedCertificateTests : IDisposable
         var failure = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync());
 
         Assert.Equal(MembershipReason.Unavailable, failure.Reason);
-        Assert.Contains($"{files.Certificate}: the certificate has ended ({made.NotAfter:yyyy-MM-dd HH:mm} UTC). Make a new one", failure.Message, StringComparison.Ordinal);
+        Assert.Contains($"{files.Certificate}: the certificate has expired ({made.NotAfter:yyyy-MM-dd HH:mm} UTC). Issue a new one", failure.Message, StringComparison.Ordinal);
     }
 }

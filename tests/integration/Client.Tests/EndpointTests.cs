@@ -16,9 +16,9 @@ public sealed class EndpointTests
     }
 
     [Theory]
-    [InlineData("https://010.0.0.1:7801")]   // 8.0.0.1 to the C library
+    [InlineData("https://010.0.0.1:7801")]   // The C library parses 010 as octal, which gives 8.0.0.1.
     [InlineData("http://0x7f.1:80")]
     [InlineData("https://10.0.0.1:7801, https://10.0.0.010:7801")]
     public void An_address_that_means_another_one_is_refused(string text) =>
-        Assert.Contains($"'{text}' is no endpoint", Assert.Throws<ArgumentException>(() => Endpoint.Parse(text)).Message, StringComparison.Ordinal);
+        Assert.Contains($"'{text}' is not a valid endpoint", Assert.Throws<ArgumentException>(() => Endpoint.Parse(text)).Message, StringComparison.Ordinal);
 }

@@ -3,19 +3,19 @@ using Grpc.Core;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A call in which a program asks for time again and again: the test is the daemon, and hears all else that the program says.</summary>
+/// <summary>A streaming call in which a client keeps renewing its lease. The test acts as the daemon and receives all requests other than renewals.</summary>
 internal abstract class FakeCall<TSaid, TTold>(IServerStreamWriter<TTold> responses) : IDisposable
 {
     private readonly Channel<TSaid> _said = Channel.CreateUnbounded<TSaid>();
-    private readonly SemaphoreSlim _writing = new(1);   // the test and the answers to questions
+    private readonly SemaphoreSlim _writing = new(1);   // Serializes the test's writes with the responses to lease renewals.
 
-    /// <summary>What each question is answered with; null: it is not answered.</summary>
+    /// <summary>The lease duration that each renewal request is granted. If null, renewal requests get no response.</summary>
     public TimeSpan? Time { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The next thing it says that is no question.</summary>
+    /// <summary>Returns the client's next request that is not a lease renewal.</summary>
     public async Task<TSaid> NextAsync() => await _said.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(20));
 
-    /// <summary>Ends when the program has said its last word.</summary>
+    /// <summary>Completes when the client has closed its request stream.</summary>
     public Task EndAsync() => _said.Reader.Completion.WaitAsync(TimeSpan.FromSeconds(20));
 
     public void End() => _said.Writer.TryComplete();

@@ -5,10 +5,7 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>
-/// A daemon's public face over a Unix socket, without a ring behind it. What it knows survives its connections, so that it can be
-/// "restarted" (same life, connections lost) or "reborn" (another life, counting from one).
-/// </summary>
+/// <summary>A fake daemon that serves the public API on a Unix socket, without a ring. Its state outlives its connections, so a test can either drop the connections and keep the incarnation, or start a new incarnation whose counters begin at one.</summary>
 internal sealed class FakeDaemon : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("client-").FullName;
@@ -24,7 +21,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
 
     public FakeLocks Locks { get; } = new();
 
-    /// <summary>False: from the next start it is a daemon from before resources.</summary>
+    /// <summary>If false, the daemon omits the resource service from its next start on, like a release that predates resources.</summary>
     public bool WithResources { get; set; } = true;
 
     public string SocketPath => Path.Combine(_directory, "api.sock");
@@ -56,7 +53,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
             }, CancellationToken.None);
     }
 
-    /// <summary>Ends all connections and listens no more.</summary>
+    /// <summary>Closes all connections and stops listening.</summary>
     public async Task GoAsync()
     {
         if (_server is not null) await _server.DisposeAsync();
@@ -91,7 +88,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
     }
 }
 
-/// <summary>Views and events in lists; receipts as told.</summary>
+/// <summary>A fake membership service. It keeps views and events in lists and returns receipts as the test configures them.</summary>
 internal sealed class FakeService(string boot) : MembershipService.MembershipServiceBase
 {
     private readonly Lock _gate = new();
@@ -100,19 +97,19 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ulong _counter;
 
-    /// <summary>After so many receipts in one stream the connection fails; null: never.</summary>
+    /// <summary>The number of receipts after which a multicast stream fails. If null, the stream never fails.</summary>
     public int? FailMulticastAfter { get; set; }
 
-    /// <summary>A message with this text is refused.</summary>
+    /// <summary>The payload text of messages that the service rejects.</summary>
     public string? Refuse { get; set; }
 
-    /// <summary>Receipts are held back until this is set.</summary>
+    /// <summary>If set, the service withholds receipts until this task completes.</summary>
     public TaskCompletionSource? HoldReceipts { get; set; }
 
-    /// <summary>Positions up to this one are forgotten.</summary>
+    /// <summary>The last log position that the service treats as overwritten.</summary>
     public ulong ForgottenUpTo { get; set; }
 
-    /// <summary>Sends events again that the client has already had.</summary>
+    /// <summary>If true, a resumed stream repeats an event that the client has already received.</summary>
     public bool Repeats { get; set; }
 
     public int MulticastRequests { get; private set; }
@@ -123,10 +120,10 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
 
     public Status? StatusFailure { get; set; }
 
-    /// <summary>What the status says is wrong.</summary>
+    /// <summary>The problems that the status response reports.</summary>
     public List<Problem> Problems { get; } = [];
 
-    /// <summary>Every status and subscription fails with it.</summary>
+    /// <summary>If set, every status call and subscription fails with this exception.</summary>
     public RpcException? Failure { get; set; }
 
     public void InstallView()
@@ -191,7 +188,7 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
                 changed = _changed.Task;
                 if (next < ForgottenUpTo && request.AfterPosition > 0)
                 {
-                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = ForgottenUpTo, Reason = "the reader was too slow" } });
+                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = ForgottenUpTo, Reason = "the client read too slowly" } });
                 }
                 else
                 {

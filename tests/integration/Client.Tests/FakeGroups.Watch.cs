@@ -5,23 +5,23 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>One group that is watched: what happens in it is told by the test.</summary>
+/// <summary>Serves watches of a single group, whose events the test supplies.</summary>
 internal sealed partial class FakeGroups
 {
     private const ulong FirstPosition = 2;
 
     private readonly List<GroupEvent> _happened = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private (RpcException? Failure, Cut? Cut) _end;   // of the watches that were there
+    private (RpcException? Failure, Cut? Cut) _end;   // How the watches that were open at the last EndWatches call end.
     private int _ends;
 
-    /// <summary>Positions up to this one are forgotten.</summary>
+    /// <summary>The last log position that the service treats as overwritten.</summary>
     public ulong ForgottenUpTo { get; set; }
 
-    /// <summary>Sends an event again that the client has already had.</summary>
+    /// <summary>If true, a resumed watch repeats an event that the client has already received.</summary>
     public bool Repeats { get; set; }
 
-    /// <summary>It is of a version that cannot resume watches.</summary>
+    /// <summary>If true, the service acts like an older daemon that cannot resume watches.</summary>
     public bool IsOld { get; set; }
 
     public List<WatchGroupRequest> WatchRequests { get; } = [];
@@ -43,10 +43,10 @@ internal sealed partial class FakeGroups
         }
     }
 
-    /// <summary>Cuts all watches off.</summary>
-    public void CutWatches(ulong resume) => EndWatches((null, new Cut { Resume = resume, Reason = "the reader was too slow" }));
+    /// <summary>Disconnects all watches as too slow and reports the position from which they can resume.</summary>
+    public void CutWatches(ulong resume) => EndWatches((null, new Cut { Resume = resume, Reason = "the client read too slowly" }));
 
-    /// <summary>Ends the calls of all watches with a status.</summary>
+    /// <summary>Fails all open watch calls with the given gRPC status.</summary>
     public void EndWatches(RpcException failure) => EndWatches((failure, null));
 
     public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
@@ -96,7 +96,7 @@ internal sealed partial class FakeGroups
     }
 
     private static RpcException Gone(ulong oldest) =>
-        RichError.Of(StatusCode.OutOfRange, "POSITION_GONE", "events are no longer kept", ("oldest_position", $"{oldest}")).ToException();
+        RichError.Of(StatusCode.OutOfRange, "POSITION_GONE", "events are no longer available", ("oldest_position", $"{oldest}")).ToException();
 
     private void EndWatches((RpcException? Failure, Cut? Cut) end)
     {

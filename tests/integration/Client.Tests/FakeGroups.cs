@@ -6,7 +6,7 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Groups of one daemon: sessions join and send, everybody gets everything in one order, and nobody more than its credit allows.</summary>
+/// <summary>A fake group service of one daemon. Sessions join groups and send messages. All members receive events in one order, limited by their flow control credit.</summary>
 internal sealed partial class FakeGroups(string boot) : GroupService.GroupServiceBase
 {
     private readonly Lock _gate = new();
@@ -16,21 +16,21 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     private ulong _seq;
     private ulong _change;
 
-    /// <summary>Receipts and messages are held back until this is set.</summary>
+    /// <summary>If set, the service withholds receipts and messages until this task completes.</summary>
     public TaskCompletionSource? Hold { get; set; }
 
-    /// <summary>Whoever joins waits until this is set.</summary>
+    /// <summary>If set, join requests wait until this task completes.</summary>
     public TaskCompletionSource? HoldJoins { get; set; }
 
-    /// <summary>Messages are counted, and nothing else comes of them.</summary>
+    /// <summary>If true, the service counts messages but neither delivers nor acknowledges them.</summary>
     public bool IsSilent { get; set; }
 
     public int JoinsWaiting { get; private set; }
 
-    /// <summary>A message with this text gets a receipt that says why not.</summary>
+    /// <summary>The payload text of messages that the service rejects with a failure receipt.</summary>
     public string? Refuse { get; set; }
 
-    /// <summary>A group of this name lets nobody in.</summary>
+    /// <summary>The name of a group that rejects every join.</summary>
     public string? Closed { get; set; }
 
     public ulong SendWindow { get; set; } = 1000;
@@ -45,7 +45,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
 
     public uint WindowBytes { get; private set; }
 
-    /// <summary>The most that any session ever had under way without credit.</summary>
+    /// <summary>The largest number of bytes that any session has had in flight, that is, sent to the client but not yet credited.</summary>
     public long UnderWayMax { get; private set; }
 
     public long UnderWay
@@ -61,7 +61,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         lock (_gate) return _groups.TryGetValue(group, out var members) ? members.Count : 0;
     }
 
-    /// <summary>The one session gets this as it is; what has a position counts for its window.</summary>
+    /// <summary>Sends an event unchanged to the only session. An event with a log position counts against the flow control window.</summary>
     public void Say(GroupEvent said)
     {
         lock (_gate)
@@ -71,13 +71,13 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
     }
 
-    /// <summary>The one session gets these in one response, whatever its window.</summary>
+    /// <summary>Sends several events to the only session in one response, ignoring the flow control window.</summary>
     public void SayAtOnce(params GroupEvent[] said)
     {
         lock (_gate) _sessions.Single().Out.Writer.TryWrite(new GroupResponse { Events = { said } });
     }
 
-    /// <summary>Cuts every session off, as for a client that does not read.</summary>
+    /// <summary>Disconnects every session, as the daemon does with a client that does not read.</summary>
     public void CutAll()
     {
         lock (_gate)
@@ -85,7 +85,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
             foreach (var session in _sessions.ToList())
             {
                 session.Cut();
-                End(session);   // it is out of its groups at once, however long its call lasts
+                End(session);   // The session leaves its groups at once, even if its call stays open.
             }
         }
     }
@@ -123,7 +123,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
         catch (OperationCanceledException)
         {
-            // The connection ended, or the daemon goes.
+            // The connection was closed, or the daemon is stopping.
         }
         finally
         {
@@ -185,7 +185,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
 
     private void Leave(Session session, uint handle, string group, GroupReason reason)
     {
-        // It sees its own leaving, unless its session is gone.
+        // A member receives its own leave event, unless its session has ended.
         if (reason is GroupReason.Leave) Tell(group, joined: null, left: session.Self, reason);
         _groups[group].Remove((session, handle));
         if (reason is not GroupReason.Leave) Tell(group, joined: null, left: session.Self, reason);
@@ -242,7 +242,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     }
 }
 
-/// <summary>One client of <see cref="FakeGroups"/>; guarded by its lock.</summary>
+/// <summary>One client session of <see cref="FakeGroups"/>. Guarded by that service's lock.</summary>
 internal sealed class Session
 {
     private readonly Queue<GroupEvent> _waiting = new();

@@ -4,18 +4,18 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Sessions with locks: the test is the daemon.</summary>
+/// <summary>A fake lock service. The test acts as the daemon for each lock session.</summary>
 internal sealed class FakeLocks : LockService.LockServiceBase
 {
     private int _sessions;
 
-    /// <summary>Each session with its first word.</summary>
+    /// <summary>Yields each session once its first request has arrived.</summary>
     public Channel<LockCall> Programs { get; } = Channel.CreateUnbounded<LockCall>();
 
-    /// <summary>Of the daemon, in the names of its sessions.</summary>
+    /// <summary>The daemon's name, which appears in the names of its sessions.</summary>
     public string Name { get; set; } = "a";
 
-    /// <summary>What questions of the next session are answered with.</summary>
+    /// <summary>The lease duration that the next session grants to renewal requests.</summary>
     public TimeSpan Time { get; set; } = TimeSpan.FromMinutes(1);
 
     public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
@@ -24,7 +24,7 @@ internal sealed class FakeLocks : LockService.LockServiceBase
         await call.WriteAsync(new HoldResponse { Opened = new LockOpened { Session = $"session {Interlocked.Increment(ref _sessions)} of {Name}" } });
         var reading = ReadAsync(requestStream, call, context.CancellationToken);
         await Task.WhenAny(reading, call.Broken);
-        if (call.Broken.IsCompleted) throw new RpcException(new Status(StatusCode.Aborted, "the locks of this program are lost"));
+        if (call.Broken.IsCompleted) throw new RpcException(new Status(StatusCode.Aborted, "the locks of this client are lost"));
         await reading;
     }
 
@@ -43,12 +43,12 @@ internal sealed class FakeLocks : LockService.LockServiceBase
         }
         finally
         {
-            call.Leave(isInOrder: false);   // it was told already, or the read has failed
+            call.Leave(isInOrder: false);   // Takes effect only if the read failed; otherwise the result is already set.
         }
     }
 }
 
-/// <summary>One session of a program with locks.</summary>
+/// <summary>The daemon's side of one client's lock session.</summary>
 internal sealed class LockCall(IServerStreamWriter<HoldResponse> responses) : FakeCall<HoldRequest, HoldResponse>(responses)
 {
     private readonly TaskCompletionSource _broken = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -57,18 +57,18 @@ internal sealed class LockCall(IServerStreamWriter<HoldResponse> responses) : Fa
 
     public Task Broken => _broken.Task;
 
-    /// <summary>The program has ended the call. True: in good order, and a daemon frees its locks at once.</summary>
+    /// <summary>Waits until the client ends the call. Returns true for a graceful close, after which a daemon releases the locks at once.</summary>
     public Task<bool> GoneAsync() => _gone.Task.WaitAsync(TimeSpan.FromSeconds(20));
 
     public void Leave(bool isInOrder) => _gone.TrySetResult(isInOrder);
 
-    /// <summary>The session is over.</summary>
+    /// <summary>Aborts the session, so that the client loses its locks.</summary>
     public void Break() => _broken.TrySetResult();
 
     public Task GrantAsync(HoldRequest asked, ulong token, uint takings = 0) =>
         WriteAsync(new HoldResponse { Granted = new LockGranted { Request = asked.Acquire.Request, Mode = asked.Acquire.Mode, Token = token, Takings = takings } });
 
-    public Task RefuseAsync(HoldRequest asked, LockRefusal reason) => WriteAsync(new HoldResponse { Refused = new LockRefused { Request = asked.Acquire?.Request ?? asked.Write.Request, Reason = reason, Message = "as the test wants it" } });
+    public Task RefuseAsync(HoldRequest asked, LockRefusal reason) => WriteAsync(new HoldResponse { Refused = new LockRefused { Request = asked.Acquire?.Request ?? asked.Write.Request, Reason = reason, Message = "rejected by the test" } });
 
     public Task WantAsync(HoldRequest asked) => WriteAsync(new HoldResponse { Wanted = new LockWanted { Request = asked.Acquire.Request, Mode = LockMode.Exclusive } });
 
@@ -78,6 +78,6 @@ internal sealed class LockCall(IServerStreamWriter<HoldResponse> responses) : Fa
         else if (Time is { } time) await GiveTimeAsync(ask.Sent, time);
     }
 
-    /// <summary>For so long, from when a question was sent.</summary>
+    /// <summary>Grants a lease of the given duration, counted from the timestamp at which the renewal request was sent.</summary>
     public Task GiveTimeAsync(ulong sent, TimeSpan time) => WriteAsync(new HoldResponse { Time = new LockTime { Sent = sent, RunMs = (uint)time.TotalMilliseconds } });
 }

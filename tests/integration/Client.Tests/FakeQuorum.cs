@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Records of quorum in a list.</summary>
+/// <summary>A fake quorum service that keeps the quorum states in a list.</summary>
 internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
 {
     private readonly Lock _gate = new();
@@ -24,7 +24,7 @@ internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
         }
     }
 
-    /// <summary>Tells the times of the last record.</summary>
+    /// <summary>Sets for how long the latest state stays quorate and when its exclusive time begins, both in milliseconds.</summary>
     public void Tell(long forMs, long inMs)
     {
         lock (_gate) (_records[^1].QuorateUntilNs, _records[^1].ExclusiveFromNs, _records[^1].QuorateForMs, _records[^1].ExclusiveInMs) = (2, 1, forMs, inMs);

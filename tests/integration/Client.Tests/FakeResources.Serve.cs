@@ -4,17 +4,17 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <content>Calls of programs that serve a resource: the test is the daemon.</content>
+/// <content>Handles the calls of clients that serve a resource. The test acts as the daemon for each call.</content>
 internal sealed partial class FakeResources
 {
-    /// <summary>Each call as it comes.</summary>
+    /// <summary>Yields each call once its offer has arrived.</summary>
     public Channel<ServeCall> Programs { get; } = Channel.CreateUnbounded<ServeCall>();
 
     public override async Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context)
     {
         if (!await requestStream.MoveNext(context.CancellationToken)) return;
         var offer = requestStream.Current.Offer;
-        if (offer.Name != "report") throw new RpcException(new Status(StatusCode.NotFound, $"there is no resource {offer.Name}"));
+        if (offer.Name != "report") throw new RpcException(new Status(StatusCode.NotFound, $"resource {offer.Name} not found"));
         using var call = new ServeCall(offer, responseStream);
         Programs.Writer.TryWrite(call);
         while (await requestStream.MoveNext(context.CancellationToken)) await call.TakeAsync(requestStream.Current);
@@ -22,7 +22,7 @@ internal sealed partial class FakeResources
     }
 }
 
-/// <summary>One call of a program that serves a resource.</summary>
+/// <summary>The daemon's side of one call in which a client serves a resource.</summary>
 internal sealed class ServeCall(ServeOffer offer, IServerStreamWriter<ServeResponse> responses) : FakeCall<ServeRequest, ServeResponse>(responses)
 {
     public ServeOffer Offer { get; } = offer;

@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>One resource, web, on two nodes; each step of its way is one place of the order.</summary>
+/// <summary>A fake resource service with one resource, web, and two nodes. Each change advances the log position by one.</summary>
 internal sealed partial class FakeResources : ResourceService.ResourceServiceBase
 {
     private readonly Lock _gate = new();
@@ -19,13 +19,13 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
 
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>All that was asked for but reading and watching, in order.</summary>
+    /// <summary>All requests other than reads and watches, in the order of arrival.</summary>
     public List<object> Requests { get; } = [];
 
-    /// <summary>Watches begun.</summary>
+    /// <summary>The number of watches that clients have started.</summary>
     public int Watches { get; private set; }
 
-    /// <summary>Makes the next table.</summary>
+    /// <summary>Publishes a new resource table with the given change at the next log position.</summary>
     public ResourceTable Step(Action<ResourceTable, ResourceStatus> change)
     {
         lock (_gate)
@@ -60,7 +60,7 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
 
     public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context)
     {
-        if (request.Name != "web") throw new RpcException(new Status(StatusCode.NotFound, $"there is no resource {request.Name}"));
+        if (request.Name != "web") throw new RpcException(new Status(StatusCode.NotFound, $"resource {request.Name} not found"));
         lock (_gate) Requests.Add(request);
         var table = Step((_, web) =>
         {

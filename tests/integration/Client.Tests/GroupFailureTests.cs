@@ -18,7 +18,7 @@ public sealed class GroupFailureTests
         var socket = Path.Combine(folder, "api.sock");
         await using (await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = socket }, endpoints => endpoints.MapGrpcService(new RefusingGroups()), CancellationToken.None))
         {
-            for (int attempt = 0; attempt < 300; attempt++)   // it was one in thirty that saw a lost connection
+            for (int attempt = 0; attempt < 300; attempt++)   // The race reports a lost connection in about one of thirty attempts.
             {
                 await using var client = MembershipClient.Create(socket);
                 var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders"));
@@ -212,7 +212,7 @@ public sealed class GroupFailureTests
         await using var sending = await sender.JoinAsync("orders", new GroupOptions { WithoutUpdates = true });
 
         for (int number = 0; number < 200; number++) await sending.SendAsync(Numbered(number, 1000)).WaitAsync(Patience);
-        Assert.True(daemon.Groups.UnderWayMax <= window, $"{daemon.Groups.UnderWayMax} bytes under way");
+        Assert.True(daemon.Groups.UnderWayMax <= window, $"{daemon.Groups.UnderWayMax} bytes in flight");
         Assert.True(slow.GroupBytesUnread is > window / 2 and <= window, $"{slow.GroupBytesUnread} bytes unread");
 
         var seen = await GroupReading.ReadAsync(reading, 202, Patience);
@@ -241,7 +241,7 @@ public sealed class GroupFailureTests
         using var limit = new CancellationTokenSource(Patience);
         await foreach (var update in reading.ReadAllAsync(limit.Token))
         {
-            if (seen.Count == 0) Assert.Equal(2, daemon.Groups.SessionsOpened);   // it has not come back yet
+            if (seen.Count == 0) Assert.Equal(2, daemon.Groups.SessionsOpened);   // The client has not reconnected yet.
             seen.Add(update);
             if (seen.Count > 3 && update is GroupUpdate.MembersChanged) break;
         }
@@ -271,7 +271,7 @@ public sealed class GroupFailureTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]   // its reader works on the first update
+    [InlineData(true)]   // The reader is still processing the first update.
     public async Task Group_that_nobody_reads_makes_room_for_the_word_that_it_has_left(bool isBusy)
     {
         await using var daemon = await FakeDaemon.StartAsync();
@@ -299,7 +299,7 @@ public sealed class GroupFailureTests
         await updates.MoveNextAsync();
         long before = daemon.Groups.UnderWay;
 
-        await Task.Delay(TimeSpan.FromSeconds(0.6));   // it works
+        await Task.Delay(TimeSpan.FromSeconds(0.6));   // Simulates slow processing of the update.
         await updates.MoveNextAsync();
 
         await EventuallyAsync(() => daemon.Groups.UnderWay < before);

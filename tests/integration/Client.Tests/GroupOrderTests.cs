@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Many clients come and go at three real daemons, and all members of every group see one order; the ledger that finds this finds the opposite as well.</summary>
+/// <summary>Tests that all members of every group see the same order while many clients join and leave at three real daemons, and that the order checker detects violations.</summary>
 public sealed class GroupOrderTests
 {
     private static readonly Member One = new(1, 10, 1), Two = new(2, 20, 1);
@@ -25,7 +25,7 @@ public sealed class GroupOrderTests
         Assert.Equal(0, result.Ledger.Mismatches);
         Assert.Equal(result.Joins, result.Leaves);
         Assert.InRange(result.Joins, options.Clients, long.MaxValue);
-        Assert.InRange(result.Ledger.Events, 3 * result.Joins, long.MaxValue);   // each join is seen at three nodes at least
+        Assert.InRange(result.Ledger.Events, 3 * result.Joins, long.MaxValue);   // Each join is observed on at least three nodes.
     }
 
     [Theory]
@@ -38,7 +38,7 @@ public sealed class GroupOrderTests
         var options = new ChurnOptions(Groups: 4, Clients: 3, TimeSpan.FromMinutes(5), Seed: 7) { GroupsPerClient = 2 };
 
         var running = new GroupChurn(_ => daemon.Client(client => client with { ReconnectFor = TimeSpan.Zero }), 1, options).RunAsync();
-        while (!atOnce && !running.IsCompleted && daemon.Groups.SessionsOpened < 1 + options.Clients) await Task.Delay(5);   // the observer and everybody
+        while (!atOnce && !running.IsCompleted && daemon.Groups.SessionsOpened < 1 + options.Clients) await Task.Delay(5);   // One session for the observer and one for each client.
         await daemon.GoAsync();
         var result = await running.WaitAsync(TimeSpan.FromSeconds(60));
 

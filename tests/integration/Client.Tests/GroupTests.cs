@@ -45,13 +45,13 @@ public sealed class GroupTests
 
         await two.DisposeAsync();
 
-        await unfinished.WaitAsync(TimeSpan.FromSeconds(10));   // nobody is left who could still end it
+        await unfinished.WaitAsync(TimeSpan.FromSeconds(10));   // Disposal must have completed the send, because nothing else can now.
         Assert.Equal(1, daemon.Groups.MembersOf("orders"));
         var seen = await ReadAsync(one, 4);
         Assert.Equal(["+1 =1", "+1 =2", "last words", "-1 =1"], seen.Select(Describe));
         Assert.Equal(GroupReason.Leave, Assert.IsType<GroupUpdate.MembersChanged>(seen[3]).Reason);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => two.SendAsync(Bytes("more")));
-        await foreach (var _ in two.ReadAllAsync()) Assert.Fail("what was left gives nothing more");
+        await foreach (var _ in two.ReadAllAsync()) Assert.Fail("a group that was left must yield no more updates");
     }
 
     [Fact]
@@ -185,10 +185,10 @@ public sealed class GroupTests
     private static Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count) => GroupReading.ReadAsync(group, count, Patience);
 }
 
-/// <summary>What tests do with the updates of a group.</summary>
+/// <summary>Test helpers that read and format the updates of a group.</summary>
 internal static class GroupReading
 {
-    /// <summary>A message is its text; a change is who came, who went, and how many there are then.</summary>
+    /// <summary>Formats a message as its text, and a membership change as "+joined =members" or "-left =members" with counts.</summary>
     public static string Describe(GroupUpdate update) => update switch
     {
         GroupUpdate.Message message => message.Text,

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>What somebody sees who writes an update to the console or into a log.</summary>
+/// <summary>Tests how a group update reads when it is written to the console or to a log.</summary>
 public sealed class GroupUpdateTests
 {
     private static readonly Member One = new(1, 77, 3);

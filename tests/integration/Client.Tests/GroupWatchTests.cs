@@ -55,7 +55,7 @@ public sealed class GroupWatchTests
         daemon.Groups.Happen("b");
 
         Assert.Equal((2UL, 2UL, MembershipReason.CutOff), (cut.ResumePosition, cut.LastPosition, cut.Reason));
-        Assert.Contains("too slow", cut.Message, StringComparison.Ordinal);
+        Assert.Contains("read too slowly", cut.Message, StringComparison.Ordinal);
         await using var again = client.WatchGroupAsync("g", new GroupWatchOptions { AfterPosition = cut.ResumePosition }).GetAsyncEnumerator();
         Assert.Equal("b", Assert.IsType<GroupUpdate.Message>(await NextAsync(again)).Text);
     }

@@ -38,7 +38,7 @@ public sealed class HostingTests
 
         var wrong = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
 
-        Assert.Contains("Endpoint: 'somewhere' is no endpoint", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("Endpoint: 'somewhere' is not a valid endpoint", wrong.Message, StringComparison.Ordinal);
         Assert.Contains("CallTimeout is 00:00:00; it must be positive.", wrong.Message, StringComparison.Ordinal);
     }
 
@@ -122,7 +122,7 @@ public sealed class HostingTests
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
         Assert.All(report.Entries.Values, static entry => Assert.Equal(MembershipReason.Unavailable, Assert.IsType<MembershipException>(entry.Exception).Reason));
-        Assert.All(report.Entries.Values, static entry => Assert.DoesNotContain('\n', entry.Exception!.ToString()));   // what a logger writes of it
+        Assert.All(report.Entries.Values, static entry => Assert.DoesNotContain('\n', entry.Exception!.ToString()));   // A logger writes the result of ToString.
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class HostingTests
         return (report.Entries[MembershipServiceCollectionExtensions.ConnectedCheck].Status, report.Entries[MembershipServiceCollectionExtensions.QuorateCheck].Status);
     }
 
-    /// <summary>Time that passes when told; timers are those of the system.</summary>
+    /// <summary>A clock that advances only when the test advances it. Its timers still use real time.</summary>
     private sealed class SteppedTime : TimeProvider
     {
         private long _timestamp;

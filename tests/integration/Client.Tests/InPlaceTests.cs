@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A group that is read in place: messages go to a handler, all else to the loop, in one order.</summary>
+/// <summary>Tests zero-copy reading of a group. Messages go to a handler and all other updates go to the read loop, in one common order.</summary>
 public sealed class InPlaceTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -41,7 +41,7 @@ public sealed class InPlaceTests
         {
             await foreach (var update in group.ReadInPlaceAsync(message => _seen.Add(Describe(message.ToMessage())), limit.Token))
             {
-                await Task.Yield();   // a loop that takes its time is not overtaken either
+                await Task.Yield();   // The handler must not overtake even a slow loop.
                 _seen.Add(Describe(Assert.IsType<GroupUpdate.MembersChanged>(update)));
                 if (_seen.Count == 2 + (20 * 22)) return;
             }
@@ -116,7 +116,7 @@ public sealed class InPlaceTests
         {
             _news.Raise(inline: false);
             Assert.True(SpinWait.SpinUntil(() => !lent.IsAvailable, Patience));
-            wentOn = SpinWait.SpinUntil(() => waiting!.IsCompleted, 50);   // set before any call
+            wentOn = SpinWait.SpinUntil(() => waiting!.IsCompleted, 50);   // The variable is assigned before the handler first runs.
         }).AsTask();
 
         Assert.Equal(2, Call(lent, long.MaxValue));
@@ -124,7 +124,7 @@ public sealed class InPlaceTests
         Assert.False(wentOn);
     }
 
-    // Returns how many of three messages were not handed out.
+    // Dispatches a batch of three messages and returns how many of them did not reach the handler.
     private static int Call(InlineMessageHandler lent, long until)
     {
         var run = new SessionDecoder().DecodeMessages(new SessionEvent(new GroupEvent { Position = 20, Message = Run("a", "", "c") }.ToByteArray()));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A daemon that accepts every stream and then fails with a defect: each reconnect loop gives up and names the error.</summary>
+/// <summary>Tests a daemon that accepts every stream and then fails with an internal error. Each reconnect loop must give up and report that error.</summary>
 public sealed class InternalErrorTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -98,7 +98,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     private sealed class BrokenLocks(Func<Exception> fail) : LockService.LockServiceBase
     {
-        /// <summary>This lock is granted, and the defect strikes when its holder writes a value.</summary>
+        /// <summary>The name of a lock that the service grants. The internal error occurs only when the holder writes a value.</summary>
         public const string GrantedName = "granted";
 
         public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream,

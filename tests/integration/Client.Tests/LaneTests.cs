@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Groups at a real daemon of this machine, whose sessions go on at the socket next to the other one.</summary>
+/// <summary>Tests groups against a real local daemon, where sessions use the fast-path socket next to the API socket.</summary>
 public sealed class LaneTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -30,7 +30,7 @@ public sealed class LaneTests
         Assert.Equal(20, await answered.WaitAsync(Limit));
     }
 
-    // The lane has one buffer, which grows, shrinks and is written over; a length takes one byte more from 128 and from 16 384 on.
+    // The fast path reuses one buffer, which grows, shrinks and is overwritten. A length prefix grows by one byte at 128 and at 16,384.
     [Fact]
     public async Task Messages_of_any_size_stay_as_they_were_sent_whatever_comes_after_them()
     {
@@ -48,7 +48,7 @@ public sealed class LaneTests
         Assert.All((await reading.WaitAsync(Limit)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second), $"the message of {pair.Second.Length} bytes"));
     }
 
-    // The memory of what is sent is used again, and what a handler sends is held back until its response is handed out.
+    // Send buffers are reused, and a handler's sends are deferred until the response that it is handling has been dispatched.
     [Fact]
     public async Task A_handler_that_reads_in_place_gets_all_that_it_sends_as_it_was()
     {
@@ -112,7 +112,7 @@ public sealed class LaneTests
 
     private static MembershipClient Client(LoopbackCluster cluster) => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(1), ConnectFor = Limit, ReconnectFor = Limit });
 
-    // Answers twenty questions; the receipt of an answer is awaited as a program does that knows no other way, or as it should.
+    // Replies to twenty requests. Each reply's receipt is awaited either by blocking the thread, as synchronous code would, or asynchronously.
     private static async Task<int> AnswerAsync(ProcessGroup group, string answer, bool blocks)
     {
         var answers = 0;

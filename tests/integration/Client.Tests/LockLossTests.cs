@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Who hears of the end of a lock, and when; and what a program may do with one that it keeps.</summary>
+/// <summary>Tests who is notified of a lost lock and when, and how a client may reuse a cached lock.</summary>
 public sealed class LockLossTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -176,7 +176,7 @@ public sealed class LockLossTests
             tokens.Add(held.FencingToken);
             if (tokens.Count == 2) return;
             await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (how == "throws") throw new IOException("as a call that was cancelled may say it");
+            if (how == "throws") throw new IOException("a cancelled call may throw an exception like this");
         });
         for (var token = 7UL; token <= 8; token++)
         {
@@ -194,13 +194,12 @@ public sealed class LockLossTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.Client();
-        var leading = client.Locks.ElectAsync("scheduler", static (_, _) => throw new IOException("of its own"));
+        var leading = client.Locks.ElectAsync("scheduler", static (_, _) => throw new IOException("the leader failed"));
         var call = await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
         await call.GrantAsync(await call.NextAsync(), 7);
-        Assert.Equal("of its own", (await Assert.ThrowsAsync<IOException>(() => leading.WaitAsync(Patience))).Message);
+        Assert.Equal("the leader failed", (await Assert.ThrowsAsync<IOException>(() => leading.WaitAsync(Patience))).Message);
     }
 
-    /// <summary>The call in which the program has all its locks.</summary>
     [Fact]
     public async Task Locks_under_which_somebody_works_still_are_not_given_back_by_disposing()
     {
@@ -218,6 +217,7 @@ public sealed class LockLossTests
         Assert.False(wasInOrder);
     }
 
+    /// <summary>Opens the call that carries all of the client's locks, by making a request that is rejected.</summary>
     private static async Task<LockCall> FirstCallAsync(FakeDaemon daemon, MembershipClient client)
     {
         var trying = client.Locks.TryAcquireAsync("first");

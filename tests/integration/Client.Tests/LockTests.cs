@@ -43,7 +43,7 @@ public sealed class LockTests
         var asked = await call.NextAsync();
         await call.GrantAsync(asked, 7);
         await call.WantAsync(asked);
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Use.Request);   // it has heard of the lock by now
+        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Use.Request);   // This request shows that the client has processed the grant.
         Assert.False(acquiring.IsCompleted);
 
         call.Time = TimeSpan.FromMinutes(1);
@@ -151,9 +151,9 @@ public sealed class LockTests
     }
 
     [Theory]
-    [InlineData("it stops")]
-    [InlineData("its connection is lost")]
-    [InlineData("it is silent")]
+    [InlineData("daemon stops")]
+    [InlineData("connection is lost")]
+    [InlineData("daemon is unresponsive")]
     public async Task Locks_go_on_at_another_daemon(string why)
     {
         await using var daemon = await FakeDaemon.StartAsync();
@@ -166,12 +166,12 @@ public sealed class LockTests
         held.Write([1]);
         Assert.NotNull((await call.NextAsync()).Write);
 
-        if (why == "it stops") await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
-        else if (why == "it is silent") call.Time = null;
+        if (why == "daemon stops") await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
+        else if (why == "daemon is unresponsive") call.Time = null;
         else await daemon.GoAsync();
         var next = await NextCallAsync(other);
         Assert.Equal("session 1 of a", (await next.NextAsync()).Resume.Session);
-        held.Write([2]);   // while nobody hears it
+        held.Write([2]);   // Written during the migration, when no daemon receives it.
         await next.GrantAsync(asked, 7);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
         HoldRequest[] said = [await next.NextAsync(), await next.NextAsync()];
@@ -271,7 +271,7 @@ public sealed class LockTests
         Assert.Equal((8UL, true), await work.NextAsync());
     }
 
-    /// <summary>Each beginning and end of a worker, with its token.</summary>
+    /// <summary>Records each start and end of a worker, with its fencing token.</summary>
     private sealed class Work
     {
         private readonly Channel<(ulong Token, bool HasEnded)> _steps = Channel.CreateUnbounded<(ulong, bool)>();
@@ -291,7 +291,6 @@ public sealed class LockTests
         }
     }
 
-    /// <summary>A program that has the lock orders, with token 7.</summary>
     [Fact]
     public async Task The_first_daemon_that_answers_gives_the_locks()
     {
@@ -305,6 +304,7 @@ public sealed class LockTests
         Assert.Equal("orders", asked.Acquire.Name);
     }
 
+    /// <summary>Makes the client acquire the lock "orders" with fencing token 7.</summary>
     private static async Task<(LockCall Call, HoldRequest Asked, HeldLock Held)> HoldAsync(FakeDaemon daemon, MembershipClient client, uint takings = 0)
     {
         var acquiring = client.Locks.AcquireAsync("orders");

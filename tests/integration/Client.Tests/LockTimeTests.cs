@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>For how long a program has its locks when daemons are slow to answer. Time passes as a test says.</summary>
+/// <summary>Tests how long a client's lock lease lasts when daemons respond slowly. The tests advance the clock manually.</summary>
 public sealed class LockTimeTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -24,7 +24,7 @@ public sealed class LockTimeTests
         await call.GrantAsync(asked, 7);
         var held = await acquiring.WaitAsync(Patience);
 
-        _time.Pass(Lease / 10);   // the next question is not due yet
+        _time.Pass(Lease / 10);   // The next lease renewal is not due yet.
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var next = await NextCallAsync(other);
         Assert.NotNull((await next.NextAsync()).Resume);
@@ -55,14 +55,14 @@ public sealed class LockTimeTests
         var before = (ulong)_time.GetTimestamp();
         _time.Pass(Lease / 2);
         await call.GiveTimeAsync((ulong)_time.GetTimestamp(), Lease);
-        await call.GiveTimeAsync(before, Lease * 1.1);   // by which the test sees that the first answer was heard
+        await call.GiveTimeAsync(before, Lease * 1.1);   // Its effect shows that the first response was processed.
         await UntilAsync(() => held.RemainingLease == Lease * 0.6);
     }
 
     [Theory]
     [InlineData(0.6)]
     [InlineData(0.95)]
-    [InlineData(2)]   // the program was frozen while it waited
+    [InlineData(2)]   // The client was frozen while it waited.
     public async Task A_lock_is_not_handed_out_with_what_an_old_answer_has_left(double passed)
     {
         await using var daemon = await FakeDaemon.StartAsync();
@@ -76,7 +76,7 @@ public sealed class LockTimeTests
         await call.GiveTimeAsync(first, Lease);
         await call.GrantAsync(asked, 7);
         await call.WantAsync(asked);
-        Assert.NotNull((await call.NextAsync()).Use);   // it has heard of the lock by now
+        Assert.NotNull((await call.NextAsync()).Use);   // This request shows that the client has processed the grant.
         Assert.False(acquiring.IsCompleted);
 
         await call.GiveTimeAsync((ulong)_time.GetTimestamp(), Lease);

@@ -12,7 +12,7 @@ public sealed class LockWaitsTests
         [
             Lock("a", holder: 1, 2, 5), Lock("b", holder: 2, 3), Lock("c", holder: 3, 1, 6),   // 1 waits for 3, which waits for 2, which waits for 1
             Lock("d", holder: 7, 8), Lock("e", holder: 8, 7),
-            Lock("f", holder: 9, 10), Lock("g", holder: 10, 11),                               // a chain
+            Lock("f", holder: 9, 10), Lock("g", holder: 10, 11),                               // A chain without a cycle.
         ];
         var circles = WaitForGraph.FindCycles(locks).Select(static circle => string.Join(" ", circle.Select(static wait => $"{wait.Waiter.Session}:{wait.Name}")));
         Assert.Equal(["1:c 3:b 2:a", "7:e 8:d"], circles);
@@ -50,8 +50,8 @@ public sealed class LockWaitsTests
     }
 
     [Theory]
-    [InlineData("mailer", "waits for no lock of this program")]
-    [InlineData("another election", "they wait for each other")]
+    [InlineData("mailer", "is not waiting for any lock of this client")]
+    [InlineData("another election", "The clients wait for each other (deadlock)")]
     public void With_a_daemon_that_reports_no_elections_a_program_relies_on_its_own(string election, string expected)
     {
         var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };

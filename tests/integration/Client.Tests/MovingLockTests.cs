@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Programs whose locks go from daemon to daemon of a real cluster.</summary>
+/// <summary>Tests lock sessions that migrate between the daemons of a real cluster, over streams and over unary calls.</summary>
 public sealed class MovingLockTests(MovingLockTests.Fixture fixture) : IClassFixture<MovingLockTests.Fixture>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -61,7 +61,7 @@ public sealed class MovingLockTests(MovingLockTests.Fixture fixture) : IClassFix
         using var channel = UnixChannel.Open(_cluster.Socket(1));
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "again" });
-        var refused = await service.TryLockAsync(new TryLockRequest { Name = "again" });   // the daemon keeps no session for it
+        var refused = await service.TryLockAsync(new TryLockRequest { Name = "again" });   // The daemon keeps no session for a rejected request.
         Assert.Equal(LockRefusal.Busy, refused.Refused.Reason);
         await service.UnlockAsync(new UnlockRequest { Session = other.Session });
 
@@ -81,19 +81,19 @@ public sealed class MovingLockTests(MovingLockTests.Fixture fixture) : IClassFix
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "b" });
         var program = await service.TryLockAsync(new TryLockRequest { Name = "a" });
-        var behind = service.TryLockAsync(new TryLockRequest { Name = "b", WaitMs = 600_000 });   // has nothing, and may wait
+        var behind = service.TryLockAsync(new TryLockRequest { Name = "b", WaitMs = 600_000 });   // This session holds no lock, so it may keep waiting.
 
-        // As if it were frozen: it would have waited for ten minutes, with its other lock.
+        // The client acts as if frozen. Without the lease check it would wait for ten minutes while holding its other lock.
         var silent = await service.TryLockAsync(new TryLockRequest { Session = program.Session, Name = "b", WaitMs = 600_000 });
         Assert.Contains("ExtendLocks", silent.Refused.Message, StringComparison.Ordinal);
         Assert.False(behind.ResponseAsync.IsCompleted);
         foreach (var session in (string[])[program.Session, other.Session]) await service.UnlockAsync(new UnlockRequest { Session = session });
         var waited = await behind;
-        Assert.InRange(waited.LeftMs, 1U, waited.RunMs - 1000);   // it waited for seconds
+        Assert.InRange(waited.LeftMs, 1U, waited.RunMs - 1000);   // The wait used up at least a second of the lease.
         await service.UnlockAsync(new UnlockRequest { Session = waited.Session });
     }
 
-    // Node 2 waits for quorum with the first call; the second one must not find the session before it has heard that nothing came with it.
+    // Node 2 holds the first call until it has quorum. The second call must not find the session before node 2 has learned that the session brought no locks.
     [Fact]
     public async Task A_session_whose_node_is_lost_has_no_time_at_another_one_by_what_it_asks_there()
     {
@@ -120,7 +120,7 @@ public sealed class MovingLockTests(MovingLockTests.Fixture fixture) : IClassFix
         using var channel = UnixChannel.Open(_cluster.Socket(1));
         var service = new LockService.LockServiceClient(channel);
         var session = (await service.TryLockAsync(new TryLockRequest { Name = "kept" })).Session;
-        await service.UnlockAsync(new UnlockRequest { Session = session, Request = 7 });   // it overtakes the call that was given up
+        await service.UnlockAsync(new UnlockRequest { Session = session, Request = 7 });   // Simulates an unlock that overtakes the cancelled call.
         Assert.Equal(LockRefusal.Invalid, (await service.TryLockAsync(new TryLockRequest { Session = session, Name = "given up", Request = 7 })).Refused.Reason);
 
         var random = new Random(1);
@@ -136,14 +136,14 @@ public sealed class MovingLockTests(MovingLockTests.Fixture fixture) : IClassFix
 
         using var limit = new CancellationTokenSource(Patience);
         while ((await service.ListLocksAsync(new ListLocksRequest { After = "given" }, cancellationToken: limit.Token)).Locks.Any(static one => one.Name.StartsWith("given up", StringComparison.Ordinal)))
-            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session }, cancellationToken: limit.Token);   // one that nobody knows of would be held as long
+            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session }, cancellationToken: limit.Token);   // Keeps the session alive, so a leaked lock would stay held.
         await service.UnlockAsync(new UnlockRequest { Session = session });
     }
 
-    /// <summary>One cluster for all: none of them leaves it otherwise than it was.</summary>
+    /// <summary>One cluster shared by all tests of this class. Each test restores the cluster to its initial state.</summary>
     public sealed class Fixture : IAsyncLifetime, IAsyncDisposable
     {
-        internal LoopbackCluster Cluster { get; } = new(timing: "wan");   // a busy machine has time enough to go on elsewhere
+        internal LoopbackCluster Cluster { get; } = new(timing: "wan");   // Long leases leave time to migrate on a busy host.
 
         public Task InitializeAsync() => Cluster.StartAllAsync();
 

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A daemon of a later version tells more than this client knows: what is known is read, the rest is passed over, and streams go on.</summary>
+/// <summary>Tests forward compatibility with a newer daemon. The client reads the fields that it knows, skips the others and keeps its streams open.</summary>
 public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 {
     private const GroupReason LaterReason = (GroupReason)99;
@@ -25,7 +25,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     };
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("newer-");
-    private GrpcServer _server = null!;   // set before each test
+    private GrpcServer _server = null!;   // Set by InitializeAsync.
     private MembershipClient _client = null!;
 
     public async Task InitializeAsync()
@@ -54,7 +54,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
         var read = GetStatusResponse.Parser.ParseFrom(Newer.Bytes(Status));
 
         Assert.Equal(Json(Status), Json(read));
-        Assert.NotEqual(Status.CalculateSize(), read.CalculateSize());   // they were there
+        Assert.NotEqual(Status.CalculateSize(), read.CalculateSize());   // Proves that the unknown fields were present.
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
         Members = { new ViewMember { Node = 1, Name = "n1", Boot = "00000000000000a1" } },
     };
 
-    private static string Json(IMessage message) => JsonFormatter.Default.Format(message);   // has what is known
+    private static string Json(IMessage message) => JsonFormatter.Default.Format(message);   // The JSON contains only known fields.
 
     private sealed class NewerMembership : MembershipService.MembershipServiceBase
     {
@@ -128,7 +128,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
             GroupRequest.RequestOneofCase.Join =>
             [
                 new GroupEvent { Position = 1, Membership = new GroupMembership { Handle = 1, Members = { Self }, Joined = { Self }, Reason = LaterReason } },
-                new GroupEvent { TNs = 5 },   // its event is among what this client does not know
+                new GroupEvent { TNs = 5 },   // An event of a kind that this client does not know.
                 new GroupEvent { Position = 2, Message = new GroupMessage { Handle = 1, Sender = Self, Level = LaterLevel, Payload = ByteString.CopyFromUtf8("still here") } },
             ],
             GroupRequest.RequestOneofCase.Send => [new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 1 } } } }],
@@ -138,7 +138,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     }
 }
 
-/// <summary>Messages as a later version would send them: each one, at every depth, has fields of all wire types that nobody here knows.</summary>
+/// <summary>Builds messages as a newer daemon would send them, with unknown fields of all wire types at every nesting depth.</summary>
 internal static class Newer
 {
     private const int FirstUnknownField = 1000;
@@ -147,7 +147,7 @@ internal static class Newer
         where T : IMessage, new()
     {
         var told = new T();
-        told.MergeFrom(Bytes(message));   // and keeps what it does not know
+        told.MergeFrom(Bytes(message));   // Parsing preserves unknown fields.
         return told;
     }
 

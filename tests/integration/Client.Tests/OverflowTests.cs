@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Counters and durations at their largest values.</summary>
+/// <summary>Tests that counters and durations do not overflow at their largest values.</summary>
 public sealed class OverflowTests
 {
     [Theory]

@@ -44,7 +44,7 @@ public sealed class QuorumTests
         var clock = new HandClock();
         var answer = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 2000, ExclusiveInMs = 0 };
         var asked = clock.GetTimestamp();
-        clock.Now += TimeSpan.FromMilliseconds(300); // the answer took so long
+        clock.Now += TimeSpan.FromMilliseconds(300); // The response took this long to arrive.
 
         var time = ExclusiveTime.FromQuorum(answer, clock, asked, isLocal: true);
 
@@ -70,7 +70,7 @@ public sealed class QuorumTests
         Assert.True(time.IsNow);
     }
 
-    /// <summary>A monotonic clock that a test moves.</summary>
+    /// <summary>A monotonic clock that the test advances manually.</summary>
     private sealed class HandClock : TimeProvider
     {
         public TimeSpan Now { get; set; }

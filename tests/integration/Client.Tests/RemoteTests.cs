@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>The SDK with real daemons of "other machines": addresses and certificates instead of a Unix socket.</summary>
+/// <summary>Tests the SDK against real daemons as a remote client, with TCP and mutual TLS instead of a Unix socket.</summary>
 public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int Nodes = 2;
@@ -37,7 +37,7 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 
         Assert.Equal(Nodes, views.Current.Members.Count);
         Assert.Equal(("over the wire", receipt.Position, sending.Self), (message.Text, message.Position, message.Sender));
-        Assert.Equal(0U, sending.Self.ProcessId);   // a process of another machine
+        Assert.Equal(0U, sending.Self.ProcessId);   // A remote client has no known process ID.
         Assert.Equal(["orders"], (await first.ListGroupsAsync()).Select(group => group.Name));
     }
 
@@ -71,7 +71,7 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     public async Task Daemon_that_is_not_vouched_for_is_not_talked_to()
     {
         var files = _cluster.MakeClient("program");
-        var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // of the same name
+        var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // A different CA with the same name.
         var authorities = Path.Combine(_cluster.Folder, "other.pem");
         await File.WriteAllTextAsync(authorities, other.CertificatePem);
         await using var client = Client(1, files with { Authorities = authorities });

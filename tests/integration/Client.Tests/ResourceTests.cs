@@ -108,17 +108,17 @@ public sealed class ResourceTests
         await daemon.RestartAsync();
         var older = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ListAsync().WaitAsync(Patience));
 
-        Assert.Equal((MembershipReason.NotFound, "Stopping mail: there is no resource mail"), (unknown.Reason, unknown.Message));
+        Assert.Equal((MembershipReason.NotFound, "Stopping mail: resource mail not found"), (unknown.Reason, unknown.Message));
         Assert.Equal(MembershipReason.Unsupported, older.Reason);
     }
 
     [Theory]
     [InlineData(ResourceState.Running, 2, 2, true)]
-    [InlineData(ResourceState.Running, 1, 2, false)]   // it still has to move
+    [InlineData(ResourceState.Running, 1, 2, false)]   // The resource has yet to move.
     [InlineData(ResourceState.Stopped, 0, 0, true)]
-    [InlineData(ResourceState.Stopped, 0, 2, false)]   // between two nodes
+    [InlineData(ResourceState.Stopped, 0, 2, false)]   // Stopped on the old node, not yet started on the new one.
     [InlineData(ResourceState.Starting, 2, 2, false)]
-    [InlineData(ResourceState.Blocked, 0, 2, false)]   // what it waits for may pass
+    [InlineData(ResourceState.Blocked, 0, 2, false)]   // The block may clear without an operator.
     [InlineData(ResourceState.Failed, 0, 0, true)]
     public void A_resource_has_settled_when_nothing_more_happens_by_itself(ResourceState state, uint owner, uint wanted, bool settled)
     {

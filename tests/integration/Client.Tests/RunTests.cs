@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Messages and receipts that the daemon tells in one piece reach the program one by one.</summary>
+/// <summary>Tests that messages and receipts that the daemon sends as one batch reach the application one by one.</summary>
 public sealed class RunTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

@@ -61,7 +61,7 @@ public sealed class ServeTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.Client();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (_, _) => throw new InvalidOperationException("it began"), stop.Token);
+        var serving = client.Resources.ServeAsync("report", (_, _) => throw new InvalidOperationException("the consumer must not start"), stop.Token);
         var call = await NextCallAsync(daemon);
 
         call.Time = TimeSpan.Zero;
@@ -133,15 +133,15 @@ public sealed class ServeTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.Client();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (hold, _) => hold.Number == 7 ? throw new InvalidOperationException("the database is away") : Task.CompletedTask, stop.Token);
+        var serving = client.Resources.ServeAsync("report", (hold, _) => hold.Number == 7 ? throw new InvalidOperationException("the database is unavailable") : Task.CompletedTask, stop.Token);
         var call = await NextCallAsync(daemon);
 
         await call.StartAsync(7);
         Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 7, Failed = true, Reason = "the database is away" }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 7, Failed = true, Reason = "the database is unavailable" }, (await call.NextAsync()).Ended);
         await call.StartAsync(8);
         Assert.Equal(8UL, (await call.NextAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned, though nobody had asked it to stop" }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" }, (await call.NextAsync()).Ended);
 
         await stop.CancelAsync();
         await serving.WaitAsync(Patience);
@@ -155,7 +155,7 @@ public sealed class ServeTests
 
         var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ServeAsync("mail", (_, _) => Task.CompletedTask).WaitAsync(Patience));
 
-        Assert.Equal((MembershipReason.NotFound, "Serving mail: there is no resource mail"), (unknown.Reason, unknown.Message));
+        Assert.Equal((MembershipReason.NotFound, "Serving mail: resource mail not found"), (unknown.Reason, unknown.Message));
         using var host = HostOf(daemon, new Work(), "mail");
         await host.StartAsync();
         await host.StopAsync().WaitAsync(Patience);
@@ -177,7 +177,7 @@ public sealed class ServeTests
         return builder.Build();
     }
 
-    /// <summary>What workers were given, and how many there were.</summary>
+    /// <summary>Records the holds that workers received, and counts the workers that started and that were disposed.</summary>
     private sealed class Work
     {
         private readonly Channel<FailoverHold> _holds = Channel.CreateUnbounded<FailoverHold>();
@@ -199,7 +199,7 @@ public sealed class ServeTests
         public async Task<FailoverHold> NextAsync() => await _holds.Reader.ReadAsync().AsTask().WaitAsync(Patience);
     }
 
-    /// <summary>Works once: a second start of the same one would throw.</summary>
+    /// <summary>A consumer that runs only once. Starting the same instance again throws.</summary>
     private sealed class Worker(Work work) : IFailoverConsumer, IDisposable
     {
         private bool _hasWorked;

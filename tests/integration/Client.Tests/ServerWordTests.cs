@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>What the daemon says about a failure, in the words of <c>google.rpc.Status</c>, reaches the caller in the exception.</summary>
+/// <summary>Tests that the error details that the daemon sends in <c>google.rpc.Status</c> reach the caller in the exception.</summary>
 public sealed class ServerWordTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -13,11 +13,11 @@ public sealed class ServerWordTests
     public async Task Refused_call_carries_the_word_and_the_facts_of_the_daemon()
     {
         var failure = await StatusFailsAsync(RichError.Of(
-            StatusCode.PermissionDenied, "PERMISSION_DENIED", "GetStatus needs the role read", ("role_needed", "read"), ("identity", "cert:alice")).ToException());
+            StatusCode.PermissionDenied, "PERMISSION_DENIED", "GetStatus requires the role read", ("role_needed", "read"), ("identity", "cert:alice")).ToException());
 
         Assert.Equal((MembershipReason.Denied, "PERMISSION_DENIED", false), (failure.Reason, failure.Word, failure.IsTransient));
         Assert.Equal([("identity", "cert:alice"), ("role_needed", "read")], failure.Metadata.Select(fact => (fact.Key, fact.Value)).Order());
-        Assert.Equal("Status: GetStatus needs the role read", failure.Message);
+        Assert.Equal("Status: GetStatus requires the role read", failure.Message);
     }
 
     [Fact]

@@ -62,7 +62,7 @@ public sealed class SubscribeTests
 
         Assert.Equal(7UL, cut.ResumePosition);
         Assert.Equal(1UL, cut.LastPosition);
-        Assert.Contains("too slow", cut.Message, StringComparison.Ordinal);
+        Assert.Contains("read too slowly", cut.Message, StringComparison.Ordinal);
         await using var resumed = client.SubscribeAsync(new SubscribeOptions { AfterPosition = cut.ResumePosition }).GetAsyncEnumerator();
         Assert.True(await resumed.MoveNextAsync().AsTask().WaitAsync(Patience));
         Assert.Equal([8UL, 9UL, 10UL], resumed.Current.Select(item => item.Position));

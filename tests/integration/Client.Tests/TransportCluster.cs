@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>How a client reaches its daemon.</summary>
+/// <summary>The transport over which a client connects to its daemon.</summary>
 public enum Transport
 {
     /// <summary>The local fast-path socket.</summary>
@@ -14,7 +14,7 @@ public enum Transport
     Tls,
 }
 
-/// <summary>Real daemons that clients reach over either transport. Long leases, so that a busy machine costs no lock.</summary>
+/// <summary>A cluster of real daemons that accept both transports. Its leases are long, so that no lock is lost on a busy host.</summary>
 public sealed class TransportCluster : IAsyncLifetime, IAsyncDisposable
 {
     private const string Api = "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"] } }\n";

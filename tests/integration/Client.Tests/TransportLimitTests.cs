@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Locks and groups at their documented limits, with real daemons, over both transports.</summary>
+/// <summary>Tests locks and groups at their documented limits, with real daemons, over both transports.</summary>
 public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixture<TransportCluster>, IDisposable
 {
     private const int Tasks = 300;
@@ -191,7 +191,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         var locks = (await leader.Locks.ListAsync()).Locks;
         Assert.True(locks.Single(status => status.Name == election).Waiting[0].Election);
         Assert.Empty(WaitForGraph.FindCycles(locks));
-        Assert.EndsWith("waits for no lock of this program.", await leader.Locks.WhyAsync(order), StringComparison.Ordinal);
+        Assert.EndsWith("is not waiting for any lock of this client.", await leader.Locks.WhyAsync(order), StringComparison.Ordinal);
 
         await request.DisposeAsync();
         Assert.True((await wanted.WaitAsync(Patience)).IsHeld);

@@ -5,10 +5,10 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>What users have from commit 6c4d0cd goes on working unchanged: a compiled program, a script, a state directory. Data/README.md says how each was made.</summary>
+/// <summary>Tests that a compiled program, a script and a state directory from commit 6c4d0cd still work unchanged. Data/README.md describes how each was created.</summary>
 public sealed class EarlierReleaseTests(EarlierState daemon) : IClassFixture<EarlierState>
 {
-    // For what hangs: the script starts mbr more than twenty times.
+    // This timeout only catches hangs. It is long because the script starts mbr more than twenty times.
     private static readonly TimeSpan ProgramLimit = TimeSpan.FromMinutes(5);
 
     [Fact]

@@ -5,16 +5,16 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Today's daemon, started from the state directory that one of commit 6c4d0cd left.</summary>
+/// <summary>Runs the current daemon on a state directory that a daemon of commit 6c4d0cd wrote.</summary>
 public sealed class EarlierState : IAsyncLifetime, IAsyncDisposable
 {
-    /// <summary>Ring sequences that the directory has reserved.</summary>
+    /// <summary>The highest ring sequence number that the state directory has reserved.</summary>
     public const ulong ReservedUpTo = 1024;
 
-    /// <summary>Of the node, changed while that daemon ran; the configuration gives it one.</summary>
+    /// <summary>The node's votes, as changed at runtime on the old daemon. The configuration file gives the node one vote.</summary>
     public const ulong Votes = 3;
 
-    /// <summary>Number of its last primary view.</summary>
+    /// <summary>The quorum epoch in the state directory, which is the number of its last primary view.</summary>
     public const ulong Epoch = 2;
 
     private static readonly TimeSpan ActsWithin = TimeSpan.FromSeconds(30);
@@ -38,7 +38,7 @@ public sealed class EarlierState : IAsyncLifetime, IAsyncDisposable
         await _cluster.StartAllAsync();
         using var channel = UnixChannel.Open(Socket);
         var quorum = new QuorumService.QuorumServiceClient(channel);
-        await Eventually.HoldsAsync("a node that may act alone", ActsWithin, async () =>
+        await Eventually.HoldsAsync("a node with exclusive quorum", ActsWithin, async () =>
             (await quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum is { QuorateForMs: > 0, ExclusiveInMs: 0 }, () => _cluster.Log);
     }
 

@@ -6,10 +6,10 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>What a user does with the packages, from an empty folder.</summary>
+/// <summary>Tests installing and using the NuGet packages as a user would, starting from an empty folder.</summary>
 public sealed class InstallTests(PackageFolder packages) : IClassFixture<PackageFolder>
 {
-    private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");   // portable PDB format, "Embedded Source"
+    private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");   // The "Embedded Source" kind of the portable PDB format.
 
     [Fact]
     public void A_program_with_gRPC_of_its_own_builds_runs_and_takes_a_newer_package_when_it_is_added_again()

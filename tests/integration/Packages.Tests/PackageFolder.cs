@@ -3,16 +3,16 @@ using Membership.Namespaces;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Packages made from what was built with these tests, and an empty folder outside of the repository where users install them.</summary>
+/// <summary>Packs the current build into NuGet packages, and provides an empty folder outside the repository in which tests install them as a user would.</summary>
 public sealed class PackageFolder : IDisposable
 {
     private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(3);
     private static readonly string Configuration =
-        typeof(PackageFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // of the project file
+        typeof(PackageFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // Set in the project file.
 
     private readonly string _packages;
 
-    /// <summary>Makes both packages, and one of the client as an earlier commit had it.</summary>
+    /// <summary>Packs Membership.Client and Membership.Testing, and a second client package with an older version number.</summary>
     public PackageFolder()
     {
         Path = Directory.CreateTempSubdirectory("membership-packages-").FullName;
@@ -24,19 +24,19 @@ public sealed class PackageFolder : IDisposable
         Version = System.IO.Path.GetFileNameWithoutExtension(Directory.GetFiles(_packages, "Membership.Testing.*").Single())["Membership.Testing.".Length..];
     }
 
-    /// <summary>Of a package that was made earlier.</summary>
+    /// <summary>The version number of the client package that stands in for an older release.</summary>
     public const string OldVersion = "0.1.1";
 
-    /// <summary>Holds <c>nuget.config</c>; each program gets a folder in it.</summary>
+    /// <summary>The folder that contains <c>nuget.config</c> and one subfolder for each test project.</summary>
     public string Path { get; }
 
-    /// <summary>Of both packages.</summary>
+    /// <summary>The current version of both packages.</summary>
     public string Version { get; }
 
-    /// <summary>The package of a name.</summary>
+    /// <summary>Returns the path of the current .nupkg file for the given package name.</summary>
     public string File(string name) => System.IO.Path.Combine(_packages, $"{name}.{Version}.nupkg");
 
-    /// <summary>A new project with one source file.</summary>
+    /// <summary>Creates a console project with one source file and returns its folder.</summary>
     public string NewProgram(string name, string source)
     {
         var folder = Directory.CreateDirectory(System.IO.Path.Combine(Path, name)).FullName;
@@ -54,8 +54,8 @@ public sealed class PackageFolder : IDisposable
         return folder;
     }
 
-    /// <summary>Runs a command of the SDK in a folder and returns what it printed.</summary>
-    /// <exception cref="CommandFailedException">It failed; the message has its output.</exception>
+    /// <summary>Runs a <c>dotnet</c> command in a folder and returns its standard output.</summary>
+    /// <exception cref="CommandFailedException">The command failed. The message contains its output.</exception>
     public string Dotnet(string folder, params string[] arguments)
     {
         string[] environment = [$"NUGET_PACKAGES={System.IO.Path.Combine(Path, "unpacked")}", "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false", "DOTNET_CLI_USE_MSBUILD_SERVER=0"];
@@ -70,7 +70,7 @@ public sealed class PackageFolder : IDisposable
     private void Pack(string project, params string[] more) =>
         Dotnet(Path, ["pack", System.IO.Path.Combine(DaemonProgram.RepositoryRoot, "src", project), "-c", Configuration, "--no-build", "-o", _packages, .. more]);
 
-    // What the packages need is taken from where the build of these tests has it, the packages themselves from where they were just made; nothing else is asked.
+    // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is contacted.
     private void LeadToNoRegistry()
     {
         var built = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } named

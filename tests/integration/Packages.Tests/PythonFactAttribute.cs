@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>A test whose script reads JSON with Python; skipped where there is none.</summary>
+/// <summary>Marks a test whose script parses JSON with Python. The test is skipped if Python is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PythonFactAttribute : FactAttribute
 {

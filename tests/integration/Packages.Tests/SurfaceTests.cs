@@ -5,17 +5,17 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Everything public in the assemblies of 6c4d0cd and cafea3b is still found under its name and with its signature, so that compiled programs go on working.</summary>
+/// <summary>Tests binary compatibility. Every public type and member of the assemblies of commits 6c4d0cd and cafea3b must still exist with the same name and signature.</summary>
 public sealed class SurfaceTests
 {
-    /// <summary>What could not be kept when gRPC's own packages took the place of our types, each with its reason.</summary>
+    /// <summary>The accepted breaking changes from replacing this project's gRPC types with the official gRPC packages, each with its reason.</summary>
     private static readonly string[] Gone =
     [
-        // Looked for faults of Google.Protobuf 3.25 that the version of today does not have.
+        // This type checked for bugs in Google.Protobuf 3.25 that the current version does not have.
         "Membership.Grpc.Messages.WireCheck",
-        // gRPC's has two parameters more. A program that makes call options itself, or has stubs that it generated itself, must be compiled again.
+        // The official constructor has two more parameters. A program that creates CallOptions or uses its own generated stubs must be recompiled.
         "System.Void Grpc.Core.CallOptions::.ctor(Grpc.Core.Metadata,System.Nullable`1<System.DateTime>,System.Threading.CancellationToken,Grpc.Core.WriteOptions)",
-        // Asked of whoever derives from it: only servers do.
+        // A new abstract method that subclasses must implement. Only servers derive from this class.
         "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
     ];
 
@@ -35,7 +35,7 @@ public sealed class SurfaceTests
         Assert.True(code == 0, output + error);
     }
 
-    // ApiCompat does not compare default values.
+    // ApiCompat does not compare default values, so this test does.
     [Fact]
     public void Optional_parameters_keep_their_defaults()
     {
@@ -60,7 +60,7 @@ public sealed class SurfaceTests
         Assert.Empty(types.SelectMany(type => Broken(type, Find(now, type.FullName))).Except(Gone));
     }
 
-    // Each default is listed with the parameters before it, so a longer overload may take over the defaults of a shorter one.
+    // Each default is listed with the parameters that precede it, so that a longer overload may take over the defaults of a shorter one.
     private static List<string> Defaults(string folder) => [.. Packaged.SelectMany(name =>
     {
         using var module = ModuleDefinition.ReadModule(Path.Combine(folder, $"{name}.dll"));
@@ -73,7 +73,7 @@ public sealed class SurfaceTests
             select $"{method.DeclaringType.FullName}.{method.Name}({leading} = {parameter.Constant ?? "default"})").ToList();
     })];
 
-    // What a program compiled against the type before does not find in the one of now, or finds to be asked of it.
+    // Returns the members of the old type that the current type lacks, and the abstract methods that subclasses must newly implement.
     private static IEnumerable<string> Broken(TypeDefinition before, TypeDefinition? now)
     {
         if (now is null || !IsVisible(now)) return [before.FullName];
@@ -99,6 +99,6 @@ public sealed class SurfaceTests
 
     private static string Signature(MethodDefinition method) => method.FullName.Replace($"{method.DeclaringType.FullName}::", "", StringComparison.Ordinal);
 
-    // A constant is copied into the programs that use it.
+    // Includes the value of a constant, because the compiler copies it into the programs that use it.
     private static string Value(FieldDefinition field) => field.HasConstant ? $"{field.FullName} = {field.Constant}" : field.FullName;
 }

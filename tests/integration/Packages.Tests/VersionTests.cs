@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>The last number of a package's version, in small source trees.</summary>
+/// <summary>Tests scripts/last-change.sh, which computes the last component of the package version, on small source trees.</summary>
 public sealed class VersionTests : IDisposable
 {
     private const long First = 1_800_000_000;

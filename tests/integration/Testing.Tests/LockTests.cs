@@ -67,16 +67,16 @@ public sealed class LockTests
     {
         await using var cluster = await TestCluster.StartAsync(2);
         var (one, other) = (cluster.Client(1).Locks, cluster.Client(2).Locks);
-        Assert.Equal("stock: nobody has it.", await one.WhyAsync("stock"));
+        Assert.Equal("stock: the lock is free.", await one.WhyAsync("stock"));
         await using var orders = await one.AcquireAsync("orders").WaitAsync(Patience);
         await using var stock = await other.AcquireAsync("stock").WaitAsync(Patience);
-        Assert.EndsWith("of node 2 has it, and waits for no lock of this program.", await one.WhyAsync("stock"), StringComparison.Ordinal);
-        Assert.Contains("this program has it itself", await one.WhyAsync("orders"), StringComparison.Ordinal);
+        Assert.EndsWith("on node 2, which is not waiting for any lock of this client.", await one.WhyAsync("stock"), StringComparison.Ordinal);
+        Assert.Contains("this client already holds it", await one.WhyAsync("orders"), StringComparison.Ordinal);
 
         using var limit = new CancellationTokenSource();
         var (stockToo, ordersToo) = (one.AcquireAsync("stock", limit.Token), other.AcquireAsync("orders", limit.Token));
         await WaitersAsync(cluster, 2);
-        Assert.Contains("which waits for orders, which this program has: they wait for each other", await one.WhyAsync("stock"), StringComparison.Ordinal);
+        Assert.Contains("which waits for orders, held by this client. The clients wait for each other (deadlock)", await one.WhyAsync("stock"), StringComparison.Ordinal);
         await limit.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stockToo.WaitAsync(Patience));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => ordersToo.WaitAsync(Patience));
@@ -121,7 +121,7 @@ public sealed class LockTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second.WaitAsync(Patience));
     }
 
-    /// <summary>Waits until so many wait for locks whose holders have said that they are at work: until then nobody knows whether they give them back at once.</summary>
+    /// <summary>Waits until the given number of clients wait for locks whose holders have reported them as in use. Before that report, a lock may be merely cached and released at once.</summary>
     private static async Task WaitersAsync(TestCluster cluster, int count)
     {
         using var limit = new CancellationTokenSource(Patience);

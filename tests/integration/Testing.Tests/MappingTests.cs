@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Membership.Testing.Tests;
 
-/// <summary>What a node reports is told by a test cluster exactly as by a daemon.</summary>
+/// <summary>Tests that a test cluster converts a node's state to protobuf messages exactly as the daemon does.</summary>
 public sealed class MappingTests
 {
     private const ulong Revision = 7;

@@ -160,7 +160,7 @@ public sealed class TestClusterTests
         Assert.True(unreachable.IsTransient);
     }
 
-    /// <summary>What a user's own test looks like: the replica of the sample, under a partition.</summary>
+    /// <summary>An example of a user's own test. It runs the sample's replicated cache through a network partition.</summary>
     [Fact]
     public async Task Replicas_of_the_sample_agree_again_after_a_split()
     {
@@ -180,7 +180,7 @@ public sealed class TestClusterTests
         cluster.Heal();
         await cluster.SettleAsync();
 
-        // The side with the first member keeps its state.
+        // After the merge, the state of the partition with the first member wins.
         await Task.WhenAll(members.Select(member => ApplyUntilAsync(member, "a=1 b=alone", members: 3))).WaitAsync(Patience);
     }
 

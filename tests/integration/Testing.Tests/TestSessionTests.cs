@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Membership.Testing.Tests;
 
-/// <summary>What a node of a test cluster refuses it refuses in the words of the daemon: users' tests decide by them.</summary>
+/// <summary>Tests that a test cluster rejects group requests with the same error codes as the daemon, because users' tests depend on those codes.</summary>
 public sealed class TestSessionTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -49,7 +49,7 @@ public sealed class TestSessionTests
 
         var refused = (await NextAsync(session)).Refused;
         Assert.Equal((2U, "ALREADY_JOINED"), (refused.Handle, refused.Reason));
-        Assert.Contains("in the group already", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("already in the group", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class TestSessionTests
         var refused = await Assert.ThrowsAsync<MembershipException>(() => cluster.Client(1).JoinAsync("two\nlines").WaitAsync(Patience));
 
         Assert.Equal((MembershipReason.Invalid, "GROUP_NAME", false), (refused.Reason, refused.Word, refused.IsTransient));
-        Assert.Contains("holds a control character (U+000A) at position 4", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("contains a control character (U+000A) at position 4", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

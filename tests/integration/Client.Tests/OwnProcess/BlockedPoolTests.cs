@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>A program whose thread pool is blocked for ever. Whatever the SDK left to the pool would never happen.</summary>
+/// <summary>Tests the SDK in a process whose thread pool is permanently blocked. Any work that the SDK queued to the pool would never run.</summary>
 public sealed class BlockedPoolTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Membership.Namespaces;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>One run of <see cref="ScenarioProgram"/>.</summary>
+/// <summary>A child process that runs one scenario of <see cref="ScenarioProgram"/>.</summary>
 internal sealed class ScenarioProcess : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -26,10 +26,10 @@ internal sealed class ScenarioProcess : IDisposable
             start.Environment[TlsFiles.KeyVariable] = tls.Key;
         }
 
-        _process = Process.Start(start)!;   // null only with a shell
+        _process = Process.Start(start)!;   // Null only with UseShellExecute.
     }
 
-    /// <summary>The next step that the scenario reaches, or its error output if it has ended.</summary>
+    /// <summary>Returns the next step that the scenario prints, or its standard error output if the process has exited.</summary>
     public async Task<string> NextAsync() =>
         await _process.StandardOutput.ReadLineAsync().WaitAsync(Patience) ?? await _process.StandardError.ReadToEndAsync();
 

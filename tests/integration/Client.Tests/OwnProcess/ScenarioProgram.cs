@@ -2,14 +2,12 @@ using System.Collections.Concurrent;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>
-/// The entry point of this assembly: scenarios that change or observe the whole process. Each prints the steps that it reaches.
-/// </summary>
+/// <summary>The entry point of the test assembly. It runs scenarios that affect or observe a whole process, and each scenario prints the steps that it reaches.</summary>
 internal static class ScenarioProgram
 {
     private const int Renewals = 2;
 
-    /// <summary>Arguments: the scenario and the endpoint. Certificates come from the environment.</summary>
+    /// <summary>Runs the scenario named by the first argument against the endpoint in the second. Certificate paths come from environment variables.</summary>
     public static void Main(string[] arguments)
     {
         var options = new MembershipClientOptions { Endpoint = arguments[1], CallTimeout = TimeSpan.FromSeconds(30) };
@@ -23,7 +21,7 @@ internal static class ScenarioProgram
         }
     }
 
-    /// <summary>Blocks the pool and the thread that reads from the daemon, fills the socket, and waits for renewals.</summary>
+    /// <summary>Blocks the thread pool and the thread that reads from the daemon, fills the socket buffer, and waits for lease renewals.</summary>
     private static void Renew(MembershipClient client)
     {
         var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
@@ -44,9 +42,7 @@ internal static class ScenarioProgram
         Console.WriteLine(held.IsHeld ? "renewed" : "lost");
     }
 
-    /// <summary>
-    /// Holds every kind of lock with a blocked pool, and waits for every kind of token, although each callback blocks for ever.
-    /// </summary>
+    /// <summary>Holds every kind of lock, blocks the thread pool, and waits until every kind of loss token is cancelled, although each callback blocks forever.</summary>
     private static void Lose(MembershipClient client)
     {
         var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
@@ -73,12 +69,12 @@ internal static class ScenarioProgram
         WaitWithBlockedPool([started.Task.GetAwaiter().GetResult()]);
     }
 
-    /// <summary>Lets operations time out against a daemon that never answers, and prints the exceptions that nobody has observed.</summary>
+    /// <summary>Lets operations time out against a daemon that never responds, and prints any unobserved task exceptions.</summary>
     private static void Abandon(MembershipClientOptions options)
     {
         ConcurrentQueue<Exception> unobserved = [];
         TaskScheduler.UnobservedTaskException += (_, raised) => unobserved.Enqueue(raised.Exception);
-        for (var round = 0; round < 3; round++)   // later rounds leave time for the tasks of earlier ones to fail
+        for (var round = 0; round < 3; round++)   // Later rounds give the tasks of earlier rounds time to fail.
         {
             TimeOutAsync(options).GetAwaiter().GetResult();
             GC.Collect();
@@ -95,7 +91,7 @@ internal static class ScenarioProgram
             .ContinueWith(static all => all.Exception, TaskScheduler.Default);
     }
 
-    /// <summary>A caller resumes on the reading thread only while earlier ones were quick, so this acquires locks until one does.</summary>
+    /// <summary>Blocks the SDK's reader thread and the thread pool. A caller resumes on the reader thread only if earlier callers were quick, so this method acquires locks until it does.</summary>
     private static async Task BlockReaderAndPoolAsync(MembershipClient client, ManualResetEventSlim isBlocking)
     {
         for (var attempt = 0; Thread.CurrentThread.Name != "membership read"; attempt++)
@@ -124,7 +120,7 @@ internal static class ScenarioProgram
         Console.WriteLine("cancelled");
     }
 
-    /// <summary>Returns when the pool cannot grow and each of its threads sleeps for ever.</summary>
+    /// <summary>Caps the size of the thread pool and returns once all of its threads sleep forever.</summary>
     private static void BlockPool()
     {
         ThreadPool.GetMinThreads(out var workers, out var ports);

@@ -6,22 +6,22 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>The machines of a document: each boots a Debian of its own with systemd in namespaces, and what the document says is typed there letter by letter.</summary>
+/// <summary>The hosts on which a manual page is tested. Each boots its own Debian with systemd in Linux namespaces and runs the page's commands verbatim.</summary>
 internal sealed class DebianMachines : IDisposable
 {
     private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan StateLimit = TimeSpan.FromSeconds(90);   // a command that asks is repeated so long until it ends as written
+    private static readonly TimeSpan StateLimit = TimeSpan.FromSeconds(90);   // Read-only commands are retried this long for the documented exit code.
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
     private readonly string _folder;
     private readonly IReadOnlyList<string> _names;
     private readonly Action<string> _output;
     private readonly VirtualNetwork _network;
-    private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];   // the first process of each machine that has power, and who started it
+    private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];   // The boot script and the init process ID of each running host.
 
-    /// <param name="folder">Holds <c>tree</c>, which <c>tree.sh</c> made; the disks come beside it.</param>
-    /// <param name="names">Host names; the first machine has the address 10.0.0.1 in the document, and so on.</param>
-    /// <param name="output">Takes what was typed and printed.</param>
+    /// <param name="folder">The folder with the root file system <c>tree</c>, which <c>tree.sh</c> created. The hosts' disks are created next to it.</param>
+    /// <param name="names">The host names. In the manual page, the first host has the address 10.0.0.1, and so on.</param>
+    /// <param name="output">Receives each command and its output.</param>
     public DebianMachines(string folder, IReadOnlyList<string> names, Action<string> output)
     {
         (_folder, _names, _output) = (folder, names, output);
@@ -29,7 +29,7 @@ internal sealed class DebianMachines : IDisposable
         File.WriteAllLines(Path.Combine(folder, "tree/etc/hosts"), ["127.0.0.1 localhost", .. names.Select(static (name, index) => $"{VirtualNetwork.Address(index + 1)} {name}")]);
     }
 
-    /// <summary>The power is switched on; returns when everything that starts at boot has.</summary>
+    /// <summary>Powers on a host and returns when systemd has finished booting.</summary>
     public async Task BootAsync(string machine)
     {
         _network.SetCables(NumberOf(machine), plugged: true);
@@ -39,7 +39,7 @@ internal sealed class DebianMachines : IDisposable
         var first = "";
         await Eventually.HoldsAsync($"systemd on {machine}", StateLimit, () =>
         {
-            if (boot.HasExited) throw new CommandFailedException($"{machine} does not boot: {boot.ExitCode}");
+            if (boot.HasExited) throw new CommandFailedException($"{machine} failed to boot: exit code {boot.ExitCode}");
             first = Command.Execute("pgrep", "--parent", $"{boot.Id}", "--exact", "systemd").Output.Trim();
             return first.Length > 0 && File.Exists($"/proc/{first}/root/run/systemd/private");
         });
@@ -47,7 +47,7 @@ internal sealed class DebianMachines : IDisposable
         Type(machine, "systemctl is-system-running --wait");
     }
 
-    /// <summary>It loses its power; what is on its disk stays.</summary>
+    /// <summary>Powers off a host abruptly. Its disk keeps its contents.</summary>
     public void PowerOff(string machine)
     {
         _network.PowerOff(NumberOf(machine));
@@ -56,7 +56,7 @@ internal sealed class DebianMachines : IDisposable
         lost.Boot.Dispose();
     }
 
-    /// <summary>Types a line on each of its machines; the test fails when it does not end as written.</summary>
+    /// <summary>Runs a documented command on each of its hosts. Fails the test if an exit code differs from the documented one.</summary>
     public void Type(DocumentCommand command)
     {
         foreach (var machine in command.Machines)
@@ -64,16 +64,16 @@ internal sealed class DebianMachines : IDisposable
             var result = Execute(machine, command.Text);
             for (var from = Stopwatch.GetTimestamp(); command.OnlyAsks && !command.ExitCodes.Contains(result.Code) && Stopwatch.GetElapsedTime(from) < StateLimit; result = Execute(machine, command.Text)) Thread.Sleep(Pace);
             _output($"{machine}# {command.Text}\n{result.Output}{result.Error}");
-            Assert.True(command.ExitCodes.Contains(result.Code), $"line {command.Line} on {machine}: {command.Text}\nended with {result.Code}\n{result.Output}{result.Error}");
+            Assert.True(command.ExitCodes.Contains(result.Code), $"line {command.Line} on {machine}: {command.Text}\nexited with code {result.Code}\n{result.Output}{result.Error}");
         }
     }
 
-    /// <summary>What a line that is in no document prints.</summary>
+    /// <summary>Runs a command that is not from the manual page and returns its output. Fails the test unless the command succeeds.</summary>
     public string Type(string machine, string text)
     {
         var (code, output, error) = Execute(machine, text);
         _output($"{machine}# {text}\n{output}{error}");
-        Assert.True(code == 0, $"{machine}: {text}\nended with {code}\n{output}{error}");
+        Assert.True(code == 0, $"{machine}: {text}\nexited with code {code}\n{output}{error}");
         return output;
     }
 

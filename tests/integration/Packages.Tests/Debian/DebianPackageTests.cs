@@ -5,11 +5,11 @@ using Xunit.Abstractions;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>docs/operating/first-cluster.md from its first line to the removal of the package, typed on three Debian systems that have no .NET.</summary>
+/// <summary>Runs docs/operating/first-cluster.md, from the installation to the removal of the package, on three Debian systems without .NET.</summary>
 public sealed class DebianPackageTests(ITestOutputHelper output)
 {
     private const string Document = "docs/operating/first-cluster.md";
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(20);   // the native compiler takes most of it
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(20);   // Native compilation takes most of this time.
     private static readonly string[] Names = ["n1", "n2", "n3"];
 
     [Trait("Depth", "system")]
@@ -37,7 +37,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         }
     }
 
-    // The address answers from one machine; when that loses its power, another one answers. The lost one comes back as a member by itself.
+    // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a reboot.
     private static async Task LoseOwnerAsync(DebianMachines machines)
     {
         const string WhoAnswers = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
@@ -67,13 +67,13 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
         var after = machines.Type("n2", Daemon);
         Assert.NotEqual(before, after);
-        Assert.Equal(before.Split('\n')[1..], after.Split('\n')[1..]);   // one start more, no crash
+        Assert.Equal(before.Split('\n')[1..], after.Split('\n')[1..]);   // Only the process ID has changed: a restart, but no crash.
         Assert.Equal(others, machines.Type("n1", Daemon));
-        Assert.Contains("has left after", machines.Type("n2", "journalctl --no-pager --unit membershipd"), StringComparison.Ordinal);
+        Assert.Contains("left the cluster after", machines.Type("n2", "journalctl --no-pager --unit membershipd"), StringComparison.Ordinal);
         machines.Type("n3", "! test -e /var/lib/membership && ! pgrep membershipd && ! command -v mbr && test -e /etc/membership/web.key");
     }
 
-    /// <summary>The same package as the next commit would make it.</summary>
+    /// <summary>A script that rebuilds the package with a higher version, as the next commit would.</summary>
     private const string Newer = """
         dpkg-deb --raw-extract membership_*.deb newer && rm membership_*.deb &&
         sed -i 's/^Version: .*/&1/' newer/DEBIAN/control &&
@@ -84,7 +84,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     {
         var (code, printed, error) = Command.Execute("env", Limit, ["-C", DaemonProgram.RepositoryRoot, script, .. arguments]);
         output.WriteLine($"{script}\n{printed}{error}");
-        Assert.True(code == 0, $"{script} ended with {code}");
+        Assert.True(code == 0, $"{script} exited with code {code}");
         return string.Join('\n', printed.Split('\n').SkipWhile(static line => !line.StartsWith('/')));
     }
 

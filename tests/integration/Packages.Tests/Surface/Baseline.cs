@@ -2,16 +2,16 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>A list of facts about release cafea3b, one per line. Today's product may add facts but must not lose one.</summary>
+/// <summary>Compares the current product with a recorded list of facts about release cafea3b, one per line. The product may add facts but must not lose any.</summary>
 internal static class Baseline
 {
-    /// <summary>A folder into which the tests write their facts instead of comparing them; see Data/README.md.</summary>
+    /// <summary>The environment variable that names a folder in which the tests record a new baseline instead of comparing. See Data/README.md.</summary>
     private const string RecordVariable = "MEMBERSHIP_RECORD_SURFACE";
 
-    /// <summary>Fails with every line of the baseline that <paramref name="current"/> lacks.</summary>
+    /// <summary>Fails the test and lists every line of the baseline that is missing from <paramref name="current"/>.</summary>
     public static void AssertKept(string name, IEnumerable<string> current) => AssertKept(name, current, Enumerable.Except);
 
-    /// <summary>Fails with whatever <paramref name="findMissing"/> returns for the released and the current lines.</summary>
+    /// <summary>Fails the test if <paramref name="findMissing"/>, given the released and the current lines, returns any line.</summary>
     public static void AssertKept(string name, IEnumerable<string> current, Func<string[], string[], IEnumerable<string>> findMissing)
     {
         string[] lines = [.. current];

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Commands, flags, defaults and error codes of the three programs.</summary>
+/// <summary>Tests that mbr, membershipd and membership-keeper keep the commands, flags, defaults and error codes of the last release.</summary>
 public sealed class CommandTests
 {
     private const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
@@ -20,7 +20,7 @@ public sealed class CommandTests
             methods.Single(method => method.ReturnType == parameter.ParameterType && method.GetParameters().Length == 0)
                 .Invoke(null, null));
 
-        Baseline.AssertKept("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // it returns a RootCommand
+        Baseline.AssertKept("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // Never null: it returns a RootCommand.
     }
 
     [Fact]
@@ -31,7 +31,7 @@ public sealed class CommandTests
         Baseline.AssertKept("error-codes", errors.Select(error => $"{error.GetProperty("code")} exits {error.GetProperty("exit")}"));
     }
 
-    // All arguments are parsed before --version ends the program.
+    // The programs parse all arguments before --version makes them exit.
     [Theory]
     [InlineData(0, "membershipd --config c --node n --state-dir s --keeper-dir k --socket s --page 127.0.0.1:7800 --replay r --version")]
     [InlineData(0, "membershipd --accept-new-identity --allow-fault-injection --log-format text --log-level error --version")]

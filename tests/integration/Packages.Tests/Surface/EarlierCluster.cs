@@ -7,7 +7,7 @@ using Membership.Namespaces;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Three of today's daemons, started from the state directories that an earlier release left (Data/record-state.sh).</summary>
+/// <summary>Runs three current daemons on the state directories that an earlier release wrote (see Data/record-state.sh).</summary>
 internal sealed class EarlierCluster : IAsyncDisposable
 {
     private const string Page = "127.41.0.1:15406";
@@ -16,7 +16,7 @@ internal sealed class EarlierCluster : IAsyncDisposable
     private readonly List<DaemonProcess> _daemons = [];
     private readonly Socket _reservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
-    /// <summary>Unpacks the archive of a release; nothing runs yet.</summary>
+    /// <summary>Unpacks the state archive of a release without starting any daemon.</summary>
     public EarlierCluster(string release)
     {
         using var archive = new GZipStream(File.OpenRead(Product.Data($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
@@ -31,16 +31,16 @@ internal sealed class EarlierCluster : IAsyncDisposable
 
     public string Log => string.Join('\n', _daemons.Select(daemon => daemon.Log));
 
-    /// <summary>A file of the archive.</summary>
+    /// <summary>Reads a text file from the unpacked archive.</summary>
     public string Read(string path) => File.ReadAllText(Path.Combine(Folder, path));
 
-    /// <summary>Runs <c>mbr</c> at n1 and parses its answer.</summary>
+    /// <summary>Runs <c>mbr</c> against n1 and parses its JSON output.</summary>
     public JsonElement Query(string command) => JsonElement.Parse(Product.Output(Folder, $"mbr {command} --json --timeout 30s"));
 
-    /// <summary>Starts the daemons and waits until all are members and all resources that should run do.</summary>
+    /// <summary>Starts the daemons and waits until all are members and all enabled resources are running.</summary>
     public async Task StartAsync()
     {
-        await Eventually.HoldsAsync("the recorded addresses are free", Product.HangLimit, TryReserveAddresses);
+        await Eventually.HoldsAsync("the recorded addresses become free", Product.HangLimit, TryReserveAddresses);
         Product.Output(Folder, "mbr key generate --out cluster.key");
         foreach (var node in Nodes)
         {
@@ -53,7 +53,7 @@ internal sealed class EarlierCluster : IAsyncDisposable
         await Eventually.HoldsAsync("three members that run their resources", Product.HangLimit, IsSettled, () => Log);
     }
 
-    /// <summary>The Prometheus page of n1.</summary>
+    /// <summary>Fetches the Prometheus metrics of n1.</summary>
     public async Task<string> ReadMetricsAsync()
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
@@ -64,10 +64,10 @@ internal sealed class EarlierCluster : IAsyncDisposable
     {
         try
         {
-            // An orderly stop ends the resources. The keepers of these daemons would then idle for 20 s.
+            // A graceful shutdown stops the resources. The keepers of these daemons would then idle for 20 s, so they are killed.
             foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
             await Task.WhenAll(_daemons.Select(daemon => daemon.ExitAsync(Product.HangLimit)));
-            await Eventually.HoldsAsync("the keepers have ended", Product.HangLimit, () => KillKeepers() == 0);
+            await Eventually.HoldsAsync("all keepers exit", Product.HangLimit, () => KillKeepers() == 0);
         }
         finally
         {
@@ -77,7 +77,7 @@ internal sealed class EarlierCluster : IAsyncDisposable
         }
     }
 
-    // Only the processes that this cluster started name its temporary folder.
+    // Only processes that this cluster started have its temporary folder on their command line.
     private int KillKeepers()
     {
         var all = Process.GetProcesses();
@@ -95,13 +95,13 @@ internal sealed class EarlierCluster : IAsyncDisposable
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
-            return false;   // it has just ended
+            return false;   // The process has just exited.
         }
     }
 
     private bool IsSettled()
     {
-        if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has ended:\n{Log}");
+        if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has exited:\n{Log}");
         if (Product.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return false;
         var status = JsonElement.Parse(output);
         return status.GetProperty("view") is { ValueKind: JsonValueKind.Object } view && view.GetProperty("members").GetArrayLength() == 3
@@ -109,7 +109,7 @@ internal sealed class EarlierCluster : IAsyncDisposable
                 .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
     }
 
-    // The addresses are part of the recorded state, so test runs on one machine take turns. An abstract socket is released on a crash too.
+    // The addresses are part of the recorded state, so test runs on one host must take turns. An abstract Unix socket serves as the mutex, because a crash releases it too.
     private bool TryReserveAddresses()
     {
         try

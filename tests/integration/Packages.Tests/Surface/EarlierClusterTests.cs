@@ -5,10 +5,10 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>A cluster that an earlier release stopped starts with today's programs and has lost nothing.</summary>
+/// <summary>Tests that a cluster that was shut down under an earlier release starts with the current programs and loses no state.</summary>
 public sealed partial class EarlierClusterTests
 {
-    /// <summary>Commands with keys that only running them shows, because the keys come from maps.</summary>
+    /// <summary>Commands whose JSON keys come from maps, so that they can be found only by running the command.</summary>
     private static readonly string[] Commands =
     [
         "status", "check quorum --crit 9", "check quorum --exclusive", "check links", "check resources", "check problems",
@@ -25,7 +25,7 @@ public sealed partial class EarlierClusterTests
         AssertOperatorCommandsAndTokensSurvive(cluster);
     }
 
-    // One test, because starting the cluster takes most of the time.
+    // These checks share one test because starting the cluster takes most of the time.
     [Fact]
     public async Task State_directories_of_cafea3b_open_whole_and_the_cluster_answers_in_the_same_form()
     {
@@ -52,7 +52,7 @@ public sealed partial class EarlierClusterTests
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "changed.jsonl"), changed);
 
         Assert.Equal(0, Product.Run(cluster.Folder, "mbr replay decisions.jsonl").Code);
-        Assert.Equal(1, Product.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // the decisions are really compared
+        Assert.Equal(1, Product.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // Proves that the replay compares the decisions.
     }
 
     private static void AssertOperatorCommandsAndTokensSurvive(EarlierCluster cluster)
@@ -89,7 +89,7 @@ public sealed partial class EarlierClusterTests
         ? [line["# TYPE ".Length..]]
         : line.StartsWith('#') ? [] : Label().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
 
-    // A check may warn about a busy machine. These series appear only after certain events; MonitoringNameTests pins them.
+    // On a busy host a check may warn, so exit code 0 is not compared. The excluded series appear only after certain events; MonitoringNameTests covers them.
     private static bool IsIndependentOfTiming(string fact) => !TimingDependent().IsMatch(fact);
 
     [GeneratedRegex("exits 0$|_input_slowest_|_owner_age_|_devices_answering|_call_active")]

@@ -5,7 +5,7 @@ namespace Membership.Packages.Tests.Surface;
 /// <summary>Reduces JSON output to its keys and value types.</summary>
 internal static class JsonPaths
 {
-    /// <summary>The exit code of a command line, and every path in the JSON lines that it prints, each after the command line.</summary>
+    /// <summary>Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command line.</summary>
     public static IEnumerable<string> OfCommand(string folder, string commandLine)
     {
         var (code, output, error) = Product.Run(folder, commandLine);
@@ -13,7 +13,7 @@ internal static class JsonPaths
             .SelectMany(line => Of(JsonElement.Parse(line), "")).Append($"exits {code}").Select(fact => $"{commandLine} -> {fact}");
     }
 
-    // The type is a line of its own, so that a key that was null may have a value.
+    // A key's type is a separate entry, so that a key that was null in the baseline may now have a value.
     private static IEnumerable<string> Of(JsonElement element, string path) => element.ValueKind switch
     {
         JsonValueKind.Object => element.EnumerateObject()

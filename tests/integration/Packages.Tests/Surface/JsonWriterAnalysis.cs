@@ -4,29 +4,25 @@ using Mono.Cecil.Cil;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Finds in compiled code every JSON document that it can write with <c>Utf8JsonWriter</c>, rare branches included.</summary>
-/// <remarks>
-/// It walks the IL of each method once, through all branches, and tracks which string constants and delegates each value may be.
-/// Calls that pass a writer and invoked delegates are followed. The result contains no name of a type or method, so the code may be
-/// renamed, split or moved.
-/// </remarks>
+/// <summary>Analyzes compiled code to find every JSON document that it can write with <c>Utf8JsonWriter</c>, including those in rare branches.</summary>
+/// <remarks>The analysis walks the IL of each method once, through all branches, and tracks which string constants and delegates each value may be. It follows delegate invocations and calls that pass a writer. The result contains no type or method names, so the code may be renamed, split or moved.</remarks>
 internal sealed partial class JsonWriterAnalysis
 {
     private const string Writer = "Utf8JsonWriter";
 
-    /// <summary>Helpers for nested objects are entered again while they run; real recursion ends at this depth.</summary>
+    /// <summary>The maximum depth to which a method is re-entered. Helpers for nested objects need re-entry, and this limit stops real recursion.</summary>
     private const int NestingMax = 6;
 
     private readonly ModuleDefinition _module;
     private readonly HashSet<MethodDefinition> _followed = [];
     private readonly Stack<MethodDefinition> _active = new();
-    private readonly Dictionary<string, object[]> _fields = [];   // closures carry names and delegates
-    private readonly Stack<string[]> _open = new();               // possible paths of each open object or array
+    private readonly Dictionary<string, object[]> _fields = [];   // Closure fields carry key names and delegates.
+    private readonly Stack<string[]> _open = new();               // The possible paths of each open object or array.
     private readonly List<SortedSet<string>> _documents = [];
 
     private JsonWriterAnalysis(ModuleDefinition module) => _module = module;
 
-    /// <summary>One line per document: its paths, such as <c>.nodes[].id:number</c>, separated by spaces.</summary>
+    /// <summary>Returns one line per JSON document, with its space-separated paths, such as <c>.nodes[].id:number</c>.</summary>
     public static List<string> Documents(ModuleDefinition module)
     {
         var analysis = new JsonWriterAnalysis(module);
@@ -73,7 +69,7 @@ internal sealed partial class JsonWriterAnalysis
             case (Code.Dup or Code.Castclass, _): return operands[0];
             case (Code.Stfld, FieldReference field): return _fields[KeyOf(field)] = operands[1];
             case (Code.Ldfld, FieldReference field): return _fields.GetValueOrDefault(KeyOf(field), []);
-            case (Code.Newobj, MethodReference { Parameters: [_, { ParameterType.Name: "IntPtr" }] }): return operands[1];   // a delegate
+            case (Code.Newobj, MethodReference { Parameters: [_, { ParameterType.Name: "IntPtr" }] }): return operands[1];   // Creates a delegate.
             case (Code.Call or Code.Callvirt, MethodReference { Name: "Invoke", HasThis: true }):
                 foreach (var target in operands[0].OfType<MethodReference>()) Call(target, target.HasThis ? operands : operands[1..]);
                 return [];
@@ -125,7 +121,7 @@ internal sealed partial class JsonWriterAnalysis
         }
     }
 
-    /// <summary>A constant value that programs compare, unlike a sentence.</summary>
+    /// <summary>Matches constant values that programs compare, as opposed to text for people.</summary>
     [GeneratedRegex("^[a-z0-9_-]+$")]
     private static partial Regex CodeWord();
 
@@ -134,7 +130,7 @@ internal sealed partial class JsonWriterAnalysis
     {
         private readonly Dictionary<Instruction, object[][]> _stackAtTarget = [];
         private readonly Dictionary<int, object[]> _locals = [];
-        private object[][]? _stack = [];   // null after an unconditional jump
+        private object[][]? _stack = [];   // Null after an unconditional jump.
 
         public void Enter(Instruction instruction) => _stack = Merge(_stack, _stackAtTarget.GetValueOrDefault(instruction)) ?? [];
 
@@ -146,11 +142,11 @@ internal sealed partial class JsonWriterAnalysis
                 StackBehaviour.Varpop when instruction.Operand is IMethodSignature callee =>
                     callee.Parameters.Count + (callee.HasThis && instruction.OpCode.Code != Code.Newobj ? 1 : 0),
                 StackBehaviour.Pop0 or StackBehaviour.Varpop or StackBehaviour.PopAll => 0,
-                _ => behaviour.ToString().Split('_').Length,   // such as Popref_popi_pop1
+                _ => behaviour.ToString().Split('_').Length,   // One part per operand, as in Popref_popi_pop1.
             };
 
             // A catch block begins with an exception that no instruction has pushed.
-            object[][] stack = [.. Enumerable.Repeat<object[]>([], Math.Max(0, count - _stack!.Length)), .. _stack]; // set by Enter
+            object[][] stack = [.. Enumerable.Repeat<object[]>([], Math.Max(0, count - _stack!.Length)), .. _stack]; // Set by Enter.
             _stack = stack[..^count];
             return stack[^count..];
         }
@@ -165,9 +161,9 @@ internal sealed partial class JsonWriterAnalysis
                     callee.ReturnType.GetElementType().MetadataType == MetadataType.Void && !callee.ReturnType.IsPointer ? 0 : 1,
                 _ => 1,
             };
-            _stack = [.. _stack!, .. Enumerable.Repeat(result, count)]; // set by Enter
+            _stack = [.. _stack!, .. Enumerable.Repeat(result, count)]; // Set by Enter.
             foreach (var target in instruction.Operand as Instruction[] ?? (instruction.Operand is Instruction only ? [only] : []))
-                _stackAtTarget[target] = Merge(_stack, _stackAtTarget.GetValueOrDefault(target))!; // the first is not null
+                _stackAtTarget[target] = Merge(_stack, _stackAtTarget.GetValueOrDefault(target))!; // The first argument is not null.
             if (instruction.OpCode.FlowControl is FlowControl.Branch or FlowControl.Return or FlowControl.Throw) _stack = null;
         }
 

@@ -5,9 +5,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>
-/// Names that alerts, dashboards and scripts match on. They are read from compiled code, so rarely reported ones count too.
-/// </summary>
+/// <summary>Tests the stability of names that alerts, dashboards and scripts match on. The names are read from compiled code, so rarely reported ones are covered too.</summary>
 public sealed partial class MonitoringNameTests
 {
     [Fact]
@@ -19,7 +17,7 @@ public sealed partial class MonitoringNameTests
         from id in new[] { call.Previous, call.Previous.Previous }.Select(argument => argument?.Operand).OfType<int>().Take(1)
         select $"{id}");
 
-    // The table of problem kinds is the code that has the constants "no-quorum" and "ring-stalled".
+    // The table of problem kinds is identified as the method that contains both constants "no-quorum" and "ring-stalled".
     [Fact]
     public void Problems_keep_their_ids() => Baseline.AssertKept(
         "problem-ids",
@@ -50,7 +48,7 @@ public sealed partial class MonitoringNameTests
         where Name().IsMatch(constant)
         select constant);
 
-    // A definition reaches from its name to the next name. Its labels are constants in the code that it refers to, in the same namespace.
+    // A metric's definition extends from its name to the next metric name. Its labels are the constants in the code that it references within the same namespace.
     private static IEnumerable<string> MetricsDefinedIn(MethodDefinition table)
     {
         var code = table.Body.Instructions.ToList();

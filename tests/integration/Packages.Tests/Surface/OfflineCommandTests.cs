@@ -3,13 +3,13 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Configuration files of the last release, and the commands that need no daemon.</summary>
+/// <summary>Tests that the configuration files of the last release still load, and that commands that need no daemon keep their output format.</summary>
 public sealed class OfflineCommandTests : IDisposable
 {
-    /// <summary>Together they use every key and every keyword value.</summary>
+    /// <summary>Configuration files that together use every key and every keyword value.</summary>
     private static readonly string[] Files = ["every-key", "expected-votes", "ffsplit", "last-man-standing", "two-node"];
 
-    /// <summary>In this order: the first ones make the key and the certificates that the files name.</summary>
+    /// <summary>The commands under test. The order matters: the first ones create the key and the certificates that the files refer to.</summary>
     private static readonly string[] Commands =
     [
         "mbr key generate --out cluster.key --json",
@@ -43,7 +43,7 @@ public sealed class OfflineCommandTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    // Nodes of different versions compare these digests.
+    // Nodes of different versions compare these digests, so the digests must not change.
     private string Digests(string name)
     {
         var output = Product.Output(_folder, $"membershipd --check-config {name}.yaml --effective --json");

@@ -5,16 +5,16 @@ using Mono.Cecil;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>The three programs under test, as processes and as compiled assemblies.</summary>
+/// <summary>Gives access to mbr, membershipd and membership-keeper, both as processes and as compiled assemblies.</summary>
 internal static class Product
 {
     /// <summary>A program that takes longer than this is considered hung.</summary>
     public static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>A file or folder of the test data.</summary>
+    /// <summary>Returns the full path of a file or folder in the test data.</summary>
     public static string Data(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
 
-    /// <summary>Runs a command line in a folder. Its first word is one of the programs; no word contains a space.</summary>
+    /// <summary>Runs a command line in a folder. The line starts with the name of one of the programs, and no argument may contain a space.</summary>
     public static (int Code, string Output, string Error) Run(string folder, string commandLine)
     {
         var words = commandLine.Split(' ');
@@ -44,7 +44,7 @@ internal static class Product
     public static Assembly Load(string program, string assembly) =>
         new ProgramContext(FolderOf(program)).LoadFromAssemblyName(new AssemblyName(assembly));
 
-    private static string FolderOf(string program) => Path.GetDirectoryName(PathOf(program))!; // a path of a file
+    private static string FolderOf(string program) => Path.GetDirectoryName(PathOf(program))!; // A file path always has a directory.
 
     private static string PathOf(string program) => program switch
     {

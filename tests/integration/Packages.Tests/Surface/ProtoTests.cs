@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>The gRPC contract keeps its services, methods, fields and enum values, by name and by number.</summary>
+/// <summary>Tests that the gRPC contract keeps its services, methods, fields and enum values, by name and by number.</summary>
 public sealed class ProtoTests
 {
     [Fact]
