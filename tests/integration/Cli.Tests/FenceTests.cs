@@ -76,7 +76,7 @@ public sealed class FenceTests
              NODE  STATE  ANSWERS        WATCHDOG  DEVICE
              n1    on     -              10s       -
              n2    on     n1, 1m02s ago  -         fence_apc 10.0.9.1 plug 3 + fence_apc 10.0.9.2 plug 3, else fence_ipmilan 10.0.9.12
-             n3    on     none            -         fence_ipmilan 10.0.9.13
+             n3    on     none           -         fence_ipmilan 10.0.9.13
              │ n3: its fence devices do not respond to n1: no route to 10.0.9.13.
 
             """, run.Output);

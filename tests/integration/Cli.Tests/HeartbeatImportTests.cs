@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What becomes of /etc/ha.d: a pair that the daemon accepts, and a refusal with line and remedy where heartbeat itself refuses.</summary>
+/// <summary>Tests the import of /etc/ha.d. Valid files yield a two-node configuration that the daemon accepts. Files that heartbeat rejects yield an error with the line and a fix.</summary>
 public sealed class HeartbeatImportTests : IDisposable
 {
     private const string Tutorial = """
@@ -74,7 +74,7 @@ public sealed class HeartbeatImportTests : IDisposable
               - { name: "httpd", type: script, script: "httpd", monitor: false, status: text, with: "10.0.0.100", split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("# ha.cf 6: udpport 694: links use UDP and TCP port 5405", text, StringComparison.Ordinal);
-        Assert.Contains("both run the resources, as with heartbeat", run.Error, StringComparison.Ordinal);
+        Assert.Contains("both nodes run the resources (split brain), as with heartbeat", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
     }
 
@@ -99,7 +99,7 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("NODE1 drbddisk::r0 \\\n  Filesystem::/dev/drbd0::/data::ext3 mysql", "{ name: \"Filesystem\", type: script, script: \"Filesystem\", arguments: [\"/dev/drbd0\", \"/data\", \"ext3\"], status: text, with: \"drbddisk\"")]
     [InlineData("node1 drbddisk::r0\nnode2 drbddisk::r1", "name: \"drbddisk-r1\", type: script, script: \"drbddisk\", arguments: [\"r1\"], status: text, prefer: \"node2\"")]
     [InlineData("node1 nginx", "{ name: \"nginx\", type: systemd, unit: \"nginx\"")]
-    [InlineData("node1 MailTo::root", "MailTo: a script of heartbeat, which this machine does not have; leave the package heartbeat installed")]
+    [InlineData("node1 MailTo::root", "MailTo: this heartbeat script is not installed on this host; keep the heartbeat package installed")]
     [InlineData("node1 drbddisk::r0::", "arguments: [\"r0\"], status: text")]
     [InlineData("node1 Filesystem::/dev/sdb1::::/data", "arguments: [\"/dev/sdb1\", \"/data\"], status: text")]
     [InlineData("node1 10.0.0.100/24/eth0::", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
@@ -107,12 +107,12 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 Delay::100::70",
         "environment: { OCF_RESKEY_mondelay: \"0\" }, start_timeout: 160s, stop_timeout: 130s, monitor: false")]
     [InlineData("node1 AudibleAlarm::node1", "type: hook, started: [\"/etc/ha.d/resource.d/AudibleAlarm\", \"node1\", \"start\"]")]
-    [InlineData("node1 10.0.0.100 SendArp::10.0.0.100/eth0", "SendArp::10.0.0.100/eth0: an address is announced by itself")]
+    [InlineData("node1 10.0.0.100 SendArp::10.0.0.100/eth0", "SendArp::10.0.0.100/eth0: not needed, because a virtual IP is announced automatically")]
     [InlineData("node1 10.0.0.100 SendArp::10.0.0.7/eth0", "script: \"SendArp\", arguments: [\"10.0.0.7/eth0\"], monitor: false")]
-    [InlineData("node1 10.0.0.100/24/eth0:0", "10.0.0.100: has no label eth0:0 any more")]
+    [InlineData("node1 10.0.0.100/24/eth0:0", "10.0.0.100: the label eth0:0 is not imported")]
     [InlineData("node1 IPaddr2::10.0.0.100/24/eth0/10.0.0.127", "its broadcast address 10.0.0.127 is not imported")]
-    [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "both machines would write to their disks")]
-    [InlineData("", "# haresources: the file names nothing to run")]
+    [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "both nodes would write to their disks")]
+    [InlineData("", "# haresources: the file defines no resources")]
     public async Task Each_form_of_a_resource_is_taken_over(string resources, string expected)
     {
         Write("bcast eth0\nnode node1 node2\n", resources);
@@ -150,24 +150,24 @@ public sealed class HeartbeatImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("stonith_host * ssh node1 node2", "differs: stonith ssh: it asks the lost machine itself, which proves nothing; groups with disks are exclusive")]
-    [InlineData("stonith_host * baytech 10.0.9.1 a b", "decide: stonith baytech: no fence agent is known for this plug-in")]
-    [InlineData("stonith apcmaster /etc/ha.d/apc.cfg", "decide: stonith: /etc/ha.d/apc.cfg is not here or says nothing")]
-    [InlineData("stonith_host * external/ipmi node3 10.0.9.3 admin geheim", "decide: stonith external/ipmi: node3 is no node of ha.cf")]
-    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin geheim", "decide: node node1: has no fence device")]
-    [InlineData("Stonith-Host * external/ipmi node2 10.0.9.2 admin geheim", "decide: node node1: has no fence device")]
+    [InlineData("stonith_host * ssh node1 node2", "changed: stonith ssh: it relies on the failed node to shut itself down, which cannot be verified; groups with disks are exclusive")]
+    [InlineData("stonith_host * baytech 10.0.9.1 a b", "action needed: stonith baytech: no fence agent is known for this plug-in")]
+    [InlineData("stonith apcmaster /etc/ha.d/apc.cfg", "action needed: stonith: /etc/ha.d/apc.cfg is missing or empty")]
+    [InlineData("stonith_host * external/ipmi node3 10.0.9.3 admin geheim", "action needed: stonith external/ipmi: node3 is not a node in ha.cf")]
+    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin geheim", "action needed: node node1: has no fence device")]
+    [InlineData("Stonith-Host * external/ipmi node2 10.0.9.2 admin geheim", "action needed: node node1: has no fence device")]
     [InlineData("stonith_host node3 apcmaster 10.0.9.1 apc geheim", "heartbeat used it only on node3")]
-    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin ****", "mistake: stonith external/ipmi: password is masked")]
+    [InlineData("stonith_host * external/ipmi node2 10.0.9.2 admin ****", "error: stonith external/ipmi: password is masked")]
     [InlineData("stonith_host * external/riloe node1,node2 10.0.9.2 admin geheim",
-        "mistake: stonith external/riloe: it always switches the same machine")]
+        "error: stonith external/riloe: the device always controls the same host")]
     [InlineData("stonith_host * external/riloe node2 10.0.9.2 admin geheim 1 2.0",
         "settings that are not imported: ilo_can_reset, ilo_protocol")]
     [InlineData("stonith_host * external/ipmi node1 10.0.9.2 a geheim\nstonith_host * external/ipmi node2 10.0.9.2 a geheim",
         "have the same address and plug")]
     [InlineData("env TOKEN=geheim", "env TOKEN=...")]
-    [InlineData("deadtime 10\ndeadtime 20", "deadtime 10: not imported; line 4 replaces it")]
-    [InlineData("stonith_host *", "mistake: stonith_host: the plug-in and what it needs are missing")]
-    [InlineData("respawn hacluster /usr/lib/heartbeat/ipfail", "respawn hacluster /usr/lib/heartbeat/ipfail: without ping or ping_group nothing came of it")]
+    [InlineData("deadtime 10\ndeadtime 20", "deadtime 10: not imported; line 4 overrides it")]
+    [InlineData("stonith_host *", "error: stonith_host: the plug-in or its parameters are missing")]
+    [InlineData("respawn hacluster /usr/lib/heartbeat/ipfail", "respawn hacluster /usr/lib/heartbeat/ipfail: had no effect without ping or ping_group")]
     public async Task A_directive_without_a_counterpart_is_told(string directive, string expected)
     {
         Write($"bcast eth0\nnode node1 node2\n{directive}\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
@@ -194,30 +194,30 @@ public sealed class HeartbeatImportTests : IDisposable
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
     }
 
-    // What heartbeat 3.0.6 refuses with exit code 6, case by case.
+    // Each case is an input that heartbeat 3.0.6 rejects with exit code 6.
     [Theory]
-    [InlineData("authkeys", "", "there is no line \"auth N\"")]
-    [InlineData("authkeys", "1 sha1 geheim", "there is no line \"auth N\"")]
-    [InlineData("authkeys", "auth 2\n1 sha1 geheim", "auth names key 2")]
-    [InlineData("authkeys", "1 sha1 geheim\nauth 1", "auth names key 1, which does not follow")]
-    [InlineData("authkeys", "auth 1\n1 sha1", "sha1 needs a key")]
-    [InlineData("authkeys", "auth 1\n1 crc geheim", ":2: mistake: crc has no key, and heartbeat does not take this one; write: 1 crc")]
-    [InlineData("authkeys", "auth 1\n1 sha256 geheim", "none of the methods")]
-    [InlineData("authkeys", "auth 16\n16 sha1 geheim", "number of a key, 0 to 15")]
-    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nfrobnicate yes", ":3: mistake: frobnicate is no directive")]
-    [InlineData("ha.cf", "node node1 node2", "the nodes have no way to each other")]
-    [InlineData("ha.cf", "bcast eth0", "no node is named")]
+    [InlineData("authkeys", "", "there is no \"auth N\" line")]
+    [InlineData("authkeys", "1 sha1 geheim", "there is no \"auth N\" line")]
+    [InlineData("authkeys", "auth 2\n1 sha1 geheim", "auth selects key 2")]
+    [InlineData("authkeys", "1 sha1 geheim\nauth 1", "auth selects key 1, which is not defined below that line")]
+    [InlineData("authkeys", "auth 1\n1 sha1", "sha1 must be followed by a key")]
+    [InlineData("authkeys", "auth 1\n1 crc geheim", ":2: error: crc takes no key, so heartbeat rejects this line; use: 1 crc")]
+    [InlineData("authkeys", "auth 1\n1 sha256 geheim", "must be followed by the method crc, md5 or sha1")]
+    [InlineData("authkeys", "auth 16\n16 sha1 geheim", "key number from 0 to 15")]
+    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nfrobnicate yes", ":3: error: frobnicate is not an ha.cf directive")]
+    [InlineData("ha.cf", "node node1 node2", "the nodes cannot communicate")]
+    [InlineData("ha.cf", "bcast eth0", "ha.cf lists no nodes")]
     [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nkeepalive 1\ndeadtime 2", "more than twice keepalive")]
     [InlineData("ha.cf", "bcast eth0\nnode node1 node2\ndeadtime 5\ninitdead 3", "less than deadtime")]
-    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nauto_failback sometimes", ":3: mistake: auto_failback sometimes: write on, off or legacy")]
-    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nautojoin any", "autojoin and haresources exclude each other")]
-    [InlineData("authkeys", "# remark\nauth 2\n1 sha1 geheim", "authkeys:2: mistake: auth names key 2")]
-    [InlineData("authkeys", "auth 1\n1 sha1geheim", "authkeys:2: mistake: behind the number stands none of the methods crc, md5 and sha1; write for example: 1 sha1 KEY")]
-    [InlineData("ha.cf", "bcast eth0\nnode node1 <=first", ":2: mistake: <=first is not a name of 1 to 63 letters, digits, . _ -; write what uname -n says there, and # before a remark")]
-    [InlineData("haresources", "{{ name }} 10.0.0.100", ":1: mistake: {{ name }} is a gap in a template; import the file as it lies on the machine")]
-    [InlineData("haresources", "node3 10.0.0.100", "node3 is no node of ha.cf")]
+    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nauto_failback sometimes", ":3: error: auto_failback sometimes: use on, off or legacy")]
+    [InlineData("ha.cf", "bcast eth0\nnode node1 node2\nautojoin any", "autojoin cannot be used with haresources")]
+    [InlineData("authkeys", "# remark\nauth 2\n1 sha1 geheim", "authkeys:2: error: auth selects key 2")]
+    [InlineData("authkeys", "auth 1\n1 sha1geheim", "authkeys:2: error: the key number must be followed by the method crc, md5 or sha1, for example: 1 sha1 KEY")]
+    [InlineData("ha.cf", "bcast eth0\nnode node1 <=first", ":2: error: <=first is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #")]
+    [InlineData("haresources", "{{ name }} 10.0.0.100", ":1: error: {{ name }} is a template placeholder; import the file deployed on the node")]
+    [InlineData("haresources", "node3 10.0.0.100", "node3 is not a node in ha.cf")]
     [InlineData("haresources", "node1 10.0.0.1", "10.0.0.1 is the address of node1 itself")]
-    [InlineData("haresources", "node1 10.0.0.100\nnode2 10.0.0.100", ":2: mistake: 10.0.0.100 stands in line 1 already")]
+    [InlineData("haresources", "node1 10.0.0.100\nnode2 10.0.0.100", ":2: error: 10.0.0.100 is already used in line 1")]
     public async Task What_heartbeat_refuses_is_refused_with_line_and_remedy(string file, string text, string problem)
     {
         Write("bcast eth0\nnode node1 node2\n", "node1 10.0.0.100\n");
@@ -257,7 +257,7 @@ public sealed class HeartbeatImportTests : IDisposable
         Assert.Contains(file, run.Error, StringComparison.Ordinal);
     }
 
-    // On the machine itself nothing has to be said: it knows its name, its addresses, and by ucast those of the other one.
+    // On a cluster node the import needs no options: the host knows its own name and addresses, and the ucast lines give the peer's addresses.
     [Theory]
     [InlineData("ucast eth0 10.0.0.2\nucast eth1 192.168.1.2")]
     [InlineData("ucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nucast eth1 192.168.1.1\nucast eth1 192.168.1.2")]
@@ -275,7 +275,7 @@ public sealed class HeartbeatImportTests : IDisposable
 
     private static readonly LocalHost TwoCables = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
 
-    // The names lie in the network of eth0. The machine serves 10.0.0.100 while the operator types this.
+    // The node names resolve to addresses in the network of eth0. The host holds the virtual IP 10.0.0.100 during the import.
     [Theory]
     [InlineData("bcast eth0", "", "links: [\"10.0.0.1:5405\"]", "links: [\"10.0.0.2:5405\"]")]
     [InlineData("bcast eth1", "192.168.1.2", "links: [\"192.168.1.1:5405\"]", "links: [\"192.168.1.2:5405\"]")]
@@ -293,8 +293,8 @@ public sealed class HeartbeatImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("bcast eth1", "node2 is 10.0.0.2 by its name, which is not its address in the network of eth1; give its address there with --address node2=ADDRESS")]
-    [InlineData("bcast eth0\nbcast eth1", "ha.cf:2: mistake: each network is a link of its own, and not every node's address on eth1 is known here; write it in place of ADDRESS: --nodes node1=10.0.0.1+192.168.1.1,node2=10.0.0.2+ADDRESS")]
+    [InlineData("bcast eth1", "node2 resolves to 10.0.0.2, which is not its address in the network of eth1; specify that address with --address node2=ADDRESS")]
+    [InlineData("bcast eth0\nbcast eth1", "ha.cf:2: error: each network becomes a separate link, but some node addresses on eth1 are unknown; replace ADDRESS in this option and add it: --nodes node1=10.0.0.1+192.168.1.1,node2=10.0.0.2+ADDRESS")]
     public async Task An_address_that_nobody_here_can_know_is_asked_for(string media, string question)
     {
         Write($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
@@ -307,8 +307,8 @@ public sealed class HeartbeatImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("node1=192.168.1.1,node2=10.0.0.2", 65, "link A lies in two networks: this machine has 192.168.1.1 of node1 on eth1, and 10.0.0.2 of node2 on eth0")]
-    [InlineData("node1=10.0.0.1,node2=10.0.0.2", 0, "decide: --nodes has 1 address for each node, and heartbeat used eth0 and eth1")]
+    [InlineData("node1=192.168.1.1,node2=10.0.0.2", 65, "link A spans two networks: this host reaches 192.168.1.1 (node1) through eth1, but 10.0.0.2 (node2) through eth0")]
+    [InlineData("node1=10.0.0.1,node2=10.0.0.2", 0, "action needed: --nodes has 1 address for each node, but heartbeat used eth0 and eth1")]
     public async Task Addresses_that_the_operator_gives_are_looked_at_too(string nodes, int exitCode, string expected)
     {
         Write("bcast eth0 eth1\nnode node1 node2\n", "node1 10.0.0.100");
@@ -330,8 +330,8 @@ public sealed class HeartbeatImportTests : IDisposable
         Assert.Equal(["decision", "difference", "information"], kinds.Distinct());
         Assert.Equal(kinds, kinds.OrderBy(static kind => kind, StringComparer.Ordinal));
         var text = run.Json.GetProperty("configuration").GetString()!;
-        Assert.Matches(@"(?s)\n# For you to decide or to do:\n# ha\.cf: links use UDP and TCP port 5405.*\n# ha\.cf 5: env .*\n# haresources 1: unknown: .*\n# Different from before:\n# ha\.cf 4: .*without a counterpart:\n.*# ha\.cf 1: ", text);
-        Assert.Matches(@"(?s)ha\.cf:5: decide: .*ha\.cf:4: differs: .*ha\.cf:1: logfacility", run.Error);
+        Assert.Matches(@"(?s)\n# Action needed:\n# ha\.cf: links use UDP and TCP port 5405.*\n# ha\.cf 5: env .*\n# haresources 1: unknown: .*\n# Changed behavior:\n# ha\.cf 4: .*that have no equivalent:\n.*# ha\.cf 1: ", text);
+        Assert.Matches(@"(?s)ha\.cf:5: action needed: .*ha\.cf:4: changed: .*ha\.cf:1: logfacility", run.Error);
     }
 
     [Fact]
@@ -344,8 +344,8 @@ public sealed class HeartbeatImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("links: [\"10.0.0.2:5405\"]", run.Output, StringComparison.Ordinal);
-        Assert.Contains("other/ha.cf:3: decide: auto_failback off: the ha.cf of", run.Error, StringComparison.Ordinal);
-        Assert.Contains("other/haresources:1: decide: node1 10.0.0.100 nginx: the haresources of", run.Error, StringComparison.Ordinal);
-        Assert.Contains("ha.d/haresources:1: decide: node1 10.0.0.100 httpd: the haresources of", run.Error, StringComparison.Ordinal);
+        Assert.Contains("other/ha.cf:3: action needed: auto_failback off: ignored, because the ha.cf in", run.Error, StringComparison.Ordinal);
+        Assert.Contains("other/haresources:1: action needed: node1 10.0.0.100 nginx: ignored, because the haresources in", run.Error, StringComparison.Ordinal);
+        Assert.Contains("ha.d/haresources:1: action needed: node1 10.0.0.100 httpd: the haresources in", run.Error, StringComparison.Ordinal);
     }
 }

@@ -6,7 +6,7 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>What explains mbr: the error catalogue, completion, manual pages and the table of commands all say what the program does.</summary>
+/// <summary>Checks that the error catalogue, shell completion, manual pages and the documented command table match what mbr implements.</summary>
 public sealed partial class HelpTests : IDisposable
 {
     private readonly Scratch _scratch = new();
@@ -59,10 +59,10 @@ public sealed partial class HelpTests : IDisposable
 
         Assert.Equal(
             """
-            event 1014: a node has another cluster, ring or link setting, or version, and cannot join
+            event 1014: a node cannot join because its version or its cluster, ring or link settings differ
               level: error
-              fix: make those equal (docs/operating/configuration.md) and restart the node that is wrong
-              (the error MB1014 is something else: mbr explain MB1014)
+              fix: use the same settings on all nodes (docs/operating/configuration.md), then restart the node that you corrected
+              (for the unrelated error MB1014, run: mbr explain MB1014)
 
             """, run.Output);
         Assert.Equal(("1014", "error"), (json.Json.GetProperty("event").GetString(), json.Json.GetProperty("level").GetString()));
@@ -218,7 +218,7 @@ public sealed partial class HelpTests : IDisposable
         Assert.Equal(options, DaemonManPage.Options.Select(static option => option.Name));
     }
 
-    /// <summary>Both streams of a program that ended well, standard error first.</summary>
+    /// <summary>Runs a program and returns its standard error followed by its standard output. The exit code is not checked.</summary>
     private static string Shell(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;

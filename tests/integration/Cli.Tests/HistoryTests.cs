@@ -3,7 +3,7 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary><c>mbr history</c>: which moments are meant, and how events read.</summary>
+/// <summary>Tests <c>mbr history</c>, <c>mbr why --at</c> and <c>mbr record</c>: time arguments, event formatting and merging the histories of several nodes.</summary>
 public sealed class HistoryTests
 {
     private static readonly HistoryEvent Moved = new() { UnixMs = 1_797_822_720_500, Kind = "resource", Text = "web runs on n2, before that on n1", Reason = "node n2 has the least to do", About = { "web", "n1", "n2" }, SilentMs = 1080 };
@@ -13,7 +13,7 @@ public sealed class HistoryTests
     {
         var (run, asked) = await RunAsync("--about", "web", "--last", "7");
 
-        Assert.Contains("web runs on n2, before that on n1 (silent for 1.08s): node n2 has the least to do", run.Output, StringComparison.Ordinal);
+        Assert.Contains("web runs on n2, before that on n1 (downtime 1.08s): node n2 has the least to do", run.Output, StringComparison.Ordinal);
         Assert.Equal(("web", 8U, 0L), (asked!.About, asked.Last, asked.FromUnixMs));
     }
 
@@ -23,7 +23,7 @@ public sealed class HistoryTests
         var (run, _) = await RunAsync([new HistoryEvent(Moved) { Text = "n1 is lost" }, Moved], "--since", "2h", "--last", "1");
 
         Assert.DoesNotContain("n1 is lost", run.Output, StringComparison.Ordinal);
-        Assert.Contains("more happened before this; --last 10 shows it", run.Output, StringComparison.Ordinal);
+        Assert.Contains("earlier events are not shown; use --last 10 to see more", run.Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -80,14 +80,14 @@ public sealed class HistoryTests
         var run = await MbrRun.Of(FakeConnector.To(daemon), ["why", "web", "--at", at]);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Contains("web runs on n2, before that on n1 (silent for 1.08s), since", run.Output, StringComparison.Ordinal);
+        Assert.Contains("web runs on n2, before that on n1 (downtime 1.08s), since", run.Output, StringComparison.Ordinal);
         Assert.Contains("n1 is lost", run.Output, StringComparison.Ordinal);
-        Assert.Contains("So it was until", run.Output, StringComparison.Ordinal);
+        Assert.Contains("Next change at", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("mail", run.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("Nobody who was asked", run.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("None of the queried nodes", run.Output, StringComparison.Ordinal);
         Assert.Equal(4, (await MbrRun.Of(FakeConnector.To(daemon), ["why", "db", "--at", at])).ExitCode);
         var later = DateTimeOffset.FromUnixTimeMilliseconds(alone.UnixMs + 1000).ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
-        Assert.Contains("Nobody who was asked knew how it was then: n2 has no quorum", (await MbrRun.Of(FakeConnector.To(daemon), ["why", "web", "--at", later])).Output, StringComparison.Ordinal);
+        Assert.Contains("None of the queried nodes knew the resource's state at that time: n2 has no quorum", (await MbrRun.Of(FakeConnector.To(daemon), ["why", "web", "--at", later])).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class HistoryTests
         var daemon = new FakeDaemon { Status = Clusters.Healthy(), History = static _ => new GetHistoryResponse() };
         var run = await MbrRun.Of(FakeConnector.To(daemon), "record", scratch["all"]);
 
-        Assert.Contains("with the commands of your resources in it", run.Output, StringComparison.Ordinal);
+        Assert.Contains("including the commands of your resources", run.Output, StringComparison.Ordinal);
         Assert.Equal("{\"node\":2}\n", await File.ReadAllTextAsync(scratch["all"]));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(scratch["all"]));
         Assert.Equal(74, (await MbrRun.Of(FakeConnector.To(daemon), "record", scratch["all"], "--without-text")).ExitCode);

@@ -11,7 +11,7 @@ public class AnswerBookTests
     [Fact]
     public void An_heir_takes_over_and_the_gap_between_the_two_is_the_silence()
     {
-        Answered(-10, -9, null); // not started yet
+        Answered(-10, -9, null); // The service has not started yet.
         Answered(0, 1, First);
         Answered(10, 11, null);
         Answered(500, 501, Heir);
@@ -34,7 +34,7 @@ public class AnswerBookTests
     {
         Answered(0, 1, First);
         Answered(20, 21, Heir);
-        Answered(15, 22, First); // on its way while the heir began
+        Answered(15, 22, First); // This request was in flight while the new owner started.
         Answered(30, 31, First);
         Answered(40, 41, Heir);
 

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Tests.Demo;
 
-/// <summary>A real <c>mbr demo</c> in a process of its own.</summary>
+/// <summary>Runs the real <c>mbr demo</c> in a child process and collects its output.</summary>
 internal sealed partial class DemoRun : IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
@@ -22,47 +22,47 @@ internal sealed partial class DemoRun : IAsyncDisposable
 
     public int ProcessId => _process.Id;
 
-    /// <summary>Everything it wrote so far.</summary>
+    /// <summary>The demo's standard output and standard error so far.</summary>
     public string Output => string.Join('\n', _lines);
 
-    /// <summary>The folder it works in, once it has said so.</summary>
+    /// <summary>The demo's working directory, or an empty string until the demo has printed it.</summary>
     public string Folder => FolderName().Match(Output).Groups["path"].Value;
 
-    /// <summary>The process ids of all daemons it started.</summary>
+    /// <summary>The process IDs of all daemons that the demo has started.</summary>
     public IReadOnlyList<int> Daemons =>
         [.. DaemonStarted().Matches(Output).Select(found => int.Parse(found.Groups["id"].Value, CultureInfo.InvariantCulture))];
 
     public static DemoRun Start(params string[] arguments)
     {
-        // A signal that this process was started to ignore (nohup, a job in the background) would be ignored by the demo too.
+        // Reset the signal handling. Otherwise the demo would inherit signals that this process ignores (under nohup or as a background job).
         var start = new ProcessStartInfo("env", ["--default-signal=HUP,INT,TERM", SourceTree.Mbr, "demo", .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        return new DemoRun(Process.Start(start) ?? throw new InvalidOperationException($"{SourceTree.Mbr} was not started"));
+        return new DemoRun(Process.Start(start) ?? throw new InvalidOperationException($"cannot start {SourceTree.Mbr}"));
     }
 
-    /// <summary>Waits until the output fulfils a condition.</summary>
+    /// <summary>Waits until the demo's output satisfies a condition. Throws on timeout or if the demo exits first.</summary>
     public async Task UntilAsync(Func<DemoRun, bool> condition, string what)
     {
         var began = Stopwatch.GetTimestamp();
         while (!condition(this))
         {
-            if (Stopwatch.GetElapsedTime(began) > Limit || (_process.HasExited && _reading.IsCompleted)) throw new TimeoutException($"{what}: not seen in\n{Output}");
+            if (Stopwatch.GetElapsedTime(began) > Limit || (_process.HasExited && _reading.IsCompleted)) throw new TimeoutException($"expected {what}, but the demo's output was:\n{Output}");
             await Task.Delay(PollPace);
         }
     }
 
-    /// <summary>Sends a signal by name.</summary>
+    /// <summary>Sends the demo a signal, given by name, such as TERM.</summary>
     public async Task SignalAsync(string signal)
     {
         using var kill = Process.Start("kill", [$"-{signal}", _process.Id.ToString(CultureInfo.InvariantCulture)]);
         await kill.WaitForExitAsync();
     }
 
-    /// <summary>Waits for its end and returns the exit code.</summary>
+    /// <summary>Waits for the demo to exit and returns its exit code.</summary>
     public async Task<int> EndAsync()
     {
         await _process.WaitForExitAsync().WaitAsync(Limit);
@@ -70,7 +70,7 @@ internal sealed partial class DemoRun : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Is there a process with this id that is a daemon of this demo?</summary>
+    /// <summary>Returns whether the process with this ID is running and belongs to this demo.</summary>
     public bool IsAlive(int daemon)
     {
         try
@@ -83,7 +83,7 @@ internal sealed partial class DemoRun : IAsyncDisposable
         }
     }
 
-    /// <summary>Command lines of all processes that name its folder, those that keepers started included.</summary>
+    /// <summary>Lists the processes whose command line or environment contains the demo's folder, including processes started by keepers.</summary>
     public IReadOnlyList<string> Processes()
     {
         var found = new List<string>();
@@ -96,20 +96,20 @@ internal sealed partial class DemoRun : IAsyncDisposable
             }
             catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
             {
-                // It has ended, or is another user's.
+                // The process has exited or belongs to another user.
             }
         }
 
         return found;
     }
 
-    /// <summary>Waits until none of its daemons runs.</summary>
+    /// <summary>Waits until all daemons of the demo have exited.</summary>
     public async Task UntilGoneAsync()
     {
         var began = Stopwatch.GetTimestamp();
         while (Daemons.Any(IsAlive))
         {
-            if (Stopwatch.GetElapsedTime(began) > Limit) throw new TimeoutException($"daemons still run after\n{Output}");
+            if (Stopwatch.GetElapsedTime(began) > Limit) throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
             await Task.Delay(PollPace);
         }
     }
@@ -127,9 +127,9 @@ internal sealed partial class DemoRun : IAsyncDisposable
         while (await reader.ReadLineAsync() is { } line) _lines.Enqueue(line);
     }
 
-    [GeneratedRegex(@" in (?<path>/\S+/membership-demo\.\S+?), seed")]
+    [GeneratedRegex(@" in (?<path>/\S+/membership-demo\.\S+?), random seed")]
     private static partial Regex FolderName();
 
-    [GeneratedRegex(@"n\d started \(process (?<id>\d+)\)")]
+    [GeneratedRegex(@"n\d started \(pid (?<id>\d+)\)")]
     private static partial Regex DaemonStarted();
 }

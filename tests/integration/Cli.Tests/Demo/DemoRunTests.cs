@@ -1,12 +1,12 @@
 namespace Membership.Cli.Tests.Demo;
 
-/// <summary>Whole demos with real daemons on loopback addresses; no root needed.</summary>
+/// <summary>Runs complete demos with real daemons on loopback addresses. The tests do not need root.</summary>
 public class DemoRunTests
 {
     private static readonly string[] Steps =
     [
-        "form a ring", "order messages", "kill n5", "start n5 again", "split n1 n2 n3 | n4 n5", "heal the split", "cut one direction", "heal the cut",
-        "freeze n3 for 5 s", "lose 20 % everywhere", "stop cleanly",
+        "form a cluster", "order messages", "kill n5", "restart n5", "partition n1 n2 n3 | n4 n5", "heal the partition", "fail a link in one direction", "repair the link",
+        "freeze n3 for 5 s", "drop 20 % of packets", "stop cleanly",
     ];
 
     [Fact]
@@ -18,7 +18,7 @@ public class DemoRunTests
 
         Assert.True(code == 0, demo.Output);
         Assert.All(Steps, step => Assert.Contains($"PASS {step}", demo.Output, StringComparison.Ordinal));
-        Assert.Equal(6, demo.Daemons.Count); // five, and n5 once more
+        Assert.Equal(6, demo.Daemons.Count); // five daemons plus the restart of n5
         Assert.DoesNotContain(demo.Daemons, demo.IsAlive);
         Assert.False(Directory.Exists(demo.Folder));
     }
@@ -33,7 +33,7 @@ public class DemoRunTests
     public async Task A_signal_ends_the_demo_and_all_it_started(string signal)
     {
         await using var demo = DemoRun.Start("--nodes", "3");
-        await demo.UntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "one order on three nodes");
+        await demo.UntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
 
         await demo.SignalAsync(signal);
         await demo.EndAsync();
@@ -47,7 +47,7 @@ public class DemoRunTests
     public async Task Daemons_do_not_outlive_a_killed_demo_and_the_next_one_sweeps_its_folder()
     {
         await using var demo = DemoRun.Start("--nodes", "2");
-        await demo.UntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "one order on two nodes");
+        await demo.UntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
 
         await demo.SignalAsync("KILL");
         await demo.EndAsync();

@@ -24,7 +24,7 @@ public class DemoScreenTests
 
         Assert.Contains("4711", screen, StringComparison.Ordinal);
         Assert.Contains("n1 n2", screen, StringComparison.Ordinal);
-        Assert.Contains("order: identical on 2 nodes (n1 n2), 1 messages in this view", screen, StringComparison.Ordinal);
+        Assert.Contains("message order: identical on 2 nodes (n1 n2), 1 messages in this view", screen, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -48,7 +48,7 @@ public class DemoScreenTests
         Assert.All(lines, line => Assert.True(line.Length <= width, line));
         Assert.Contains(lines, static line => line.Contains("/tmp/membership-demo.12345.9f3c51d0", StringComparison.Ordinal));
         Assert.Contains(lines, static line => line.StartsWith(" NODE  STATE", StringComparison.Ordinal));
-        Assert.Equal(["n1", "n2", "n3", "n4", "n5"], lines.Where(static line => line.Contains("starting", StringComparison.Ordinal) || line.Contains("no answer", StringComparison.Ordinal)).Select(static line => line[1..3]));
+        Assert.Equal(["n1", "n2", "n3", "n4", "n5"], lines.Where(static line => line.Contains("starting", StringComparison.Ordinal) || line.Contains("no response", StringComparison.Ordinal)).Select(static line => line[1..3]));
         Assert.EndsWith("quit", lines[^1], StringComparison.Ordinal);
     }
 
@@ -57,11 +57,11 @@ public class DemoScreenTests
     {
         var picture = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         picture.Apply(new DemoEvent.Resources(2, Table(place: 9, owner: 2)));
-        picture.Apply(new DemoEvent.Resources(1, Table(place: 5, owner: 1))); // it was frozen
+        picture.Apply(new DemoEvent.Resources(1, Table(place: 5, owner: 1))); // n1 was frozen, so its table is stale.
 
         var screen = DemoScreen.Draw(picture, Terminal.Plain, "/tmp/x").ToString();
 
-        Assert.Contains("http://127.0.0.1:20000 is web: running on n2", screen, StringComparison.Ordinal);
+        Assert.Contains("http://127.0.0.1:20000 is served by resource web: running on n2", screen, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public class DemoScreenTests
         _picture.Apply(new DemoEvent.Exited(1, 137, Expected: true));
         _picture.Apply(new DemoEvent.Exited(2, 70, Expected: false));
 
-        Assert.Equal(["n2 ended by itself with exit code 70"], _picture.UnexpectedExits);
+        Assert.Equal(["n2 exited unexpectedly with exit code 70"], _picture.UnexpectedExits);
     }
 
     private static DemoEvent.Stream Piece(int node, RingEvent item) => new(node, [item]);

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Membership.Cli.Tests.Demo;
 
-/// <summary>The script <c>failover</c> with real daemons, keepers and the service; no root needed.</summary>
+/// <summary>Runs the demo script <c>failover</c> with real daemons, keepers and the demo service. The tests do not need root.</summary>
 [Collection(AloneCollection.Name)]
 public class FailoverScriptTests
 {
@@ -11,8 +11,8 @@ public class FailoverScriptTests
 
     private static readonly string[] Steps =
     [
-        "start", "kill the owner's daemon", "start it again", "freeze the owner's daemon", "cut the owner off", "power off a machine that owns nothing", "move the service",
-        "stop the owner's daemon",
+        "start the cluster", "kill the active node's daemon", "restart the killed daemon", "freeze the active node's daemon", "isolate the active node", "power off a passive node", "move the service",
+        "stop the active node's daemon",
     ];
 
     [Fact]
@@ -23,7 +23,7 @@ public class FailoverScriptTests
         var code = await demo.EndAsync();
 
         Assert.True(code == 0, demo.Output);
-        Assert.All(Steps, step => Assert.Contains($"PASS {step} (longest silence ", demo.Output, StringComparison.Ordinal));
+        Assert.All(Steps, step => Assert.Contains($"PASS {step} (longest downtime ", demo.Output, StringComparison.Ordinal));
         Assert.Empty(demo.Processes());
         Assert.False(Directory.Exists(demo.Folder));
     }
@@ -42,11 +42,11 @@ public class FailoverScriptTests
         await extending;
 
         Assert.True(code == 1, demo.Output);
-        Assert.Contains("FAIL kill the owner's daemon: two nodes answered at a time", demo.Output, StringComparison.Ordinal);
+        Assert.Contains("FAIL kill the active node's daemon: split brain: two nodes served requests at the same time", demo.Output, StringComparison.Ordinal);
         Assert.Empty(demo.Processes());
     }
 
-    // A daemon that lives writes its own end at each round of the token; where it does not any more, this one stands.
+    // Writes an expiry that never passes into each keeper's lease page. A running daemon overwrites it on every token rotation, so it takes effect only when the daemon stops doing so.
     private static async Task ExtendLeasesAsync(string folder, CancellationToken cancellationToken)
     {
         var never = new byte[sizeof(long)];
@@ -63,11 +63,11 @@ public class FailoverScriptTests
                 }
                 catch (IOException)
                 {
-                    // Not there yet, or no longer.
+                    // The file does not exist yet or has been removed.
                 }
             }
 
-            await Task.Delay(Pace, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // cancelled = the demo has ended
+            await Task.Delay(Pace, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation means that the demo has exited.
         }
     }
 }

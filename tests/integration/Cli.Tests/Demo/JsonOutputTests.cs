@@ -3,18 +3,18 @@ using Membership.Cli.Demo;
 
 namespace Membership.Cli.Tests.Demo;
 
-/// <summary>What programs read of a demo.</summary>
+/// <summary>Tests the machine-readable output of <c>mbr demo --json</c>.</summary>
 public class JsonOutputTests
 {
     [Fact]
     public void A_step_of_a_script_has_its_figures_as_numbers_beside_its_sentence()
     {
-        var step = new DemoEvent.StepEnded("kill the owner's daemon", null, new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
+        var step = new DemoEvent.StepEnded("kill the active node's daemon", null, new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
 
         var json = Write(step);
 
-        Assert.Equal("PASS kill the owner's daemon (longest silence 413 ms, 98 answers, 3 lost, 1 from a second owner)", json.GetProperty("text").GetString());
-        Assert.Equal(("kill the owner's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));
+        Assert.Equal("PASS kill the active node's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)", json.GetProperty("text").GetString());
+        Assert.Equal(("kill the active node's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));
         Assert.Equal((98, 3, 1, 413), (Number(json, "answers"), Number(json, "lost"), Number(json, "second_owner"), Number(json, "silence_ms")));
         Assert.False(Write(step with { Failure = "nobody answers" }).GetProperty("passed").GetBoolean());
     }
@@ -29,7 +29,7 @@ public class JsonOutputTests
     {
         using var written = new StringWriter();
         using var output = new JsonOutput(written);
-        output.WriteEvent(TimeSpan.FromSeconds(2), new DemoClusterState(1, TimeProvider.System).Apply(about)!, about);   // each of these events is worth a line
+        output.WriteEvent(TimeSpan.FromSeconds(2), new DemoClusterState(1, TimeProvider.System).Apply(about)!, about);   // Every event used in these tests produces a log line.
         return JsonDocument.Parse(written.ToString()).RootElement;
     }
 

@@ -99,7 +99,7 @@ public class OrderBookTests
 
         Enter("t:1.2/1.1", 1, 2);
 
-        Assert.Contains("another node after a different set", Assert.Single(_book.Differences), StringComparison.Ordinal);
+        Assert.Contains("another node had delivered a different set", Assert.Single(_book.Differences), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public class OrderBookTests
 
         Deliver(3, 3);
 
-        Assert.Contains("passed without it", Assert.Single(_book.Differences), StringComparison.Ordinal);
+        Assert.Contains("other nodes skipped that message", Assert.Single(_book.Differences), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public class OrderBookTests
     {
         Enter("1.1", 1, 2, 3);
         Deliver([1, 2, 3], 1);
-        Deliver(3, 2); // delivered by nobody else before it died
+        Deliver(3, 2); // Only n3 delivers this message before it is killed.
 
         _book.StopTracking(3);
         Enter("t:1.2/1.1", 1, 2);
@@ -196,7 +196,7 @@ public class OrderBookTests
         {
             if (!_begun.Contains(node))
             {
-                // a first view of its own, so that the one under test is entered from its start
+                // Start the node in a singleton view, so that it enters the view under test at that view's first message.
                 _book.StartTracking(node);
                 _book.EnterView(node, $"{node}.0");
                 _begun.Add(node);

@@ -1,6 +1,6 @@
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>docs/operating/changing.md, typed from its first line to its last. Each cluster goes from one section to the next; what happens to machines in between is what a section begins with.</summary>
+/// <summary>Runs every command of docs/operating/changing.md. Each test cluster goes through several sections in turn. Between sections, the test causes the node failures that the next section assumes.</summary>
 public sealed class ChangingDocumentTests
 {
     private const string Majority = "{ mode: majority }";
@@ -24,9 +24,9 @@ public sealed class ChangingDocumentTests
         cluster.Configure(["n1"], Majority);
         await cluster.TypeAsync("n1", "systemctl enable --now membershipd");
 
-        await cluster.DoAsync("From one node to three");
-        await cluster.DoAsync("From three nodes to five");
-        await cluster.DoAsync("From five nodes to three");
+        await cluster.DoAsync("Grow from one node to three");
+        await cluster.DoAsync("Grow from three nodes to five");
+        await cluster.DoAsync("Shrink from five nodes to three");
         return cluster.Done;
     }
 
@@ -36,14 +36,14 @@ public sealed class ChangingDocumentTests
         using var cluster = new DocumentCluster(Sections, nodes);
         cluster.Configure(nodes, Majority);
 
-        await cluster.DoAsync("The first start with one machine missing");
+        await cluster.DoAsync("First start with a node missing");
         cluster.Lose(["n2"], withDisk: false);
         cluster.Lose(["n3"]);
-        await cluster.DoAsync("A reinstalled node beside a dead one");
+        await cluster.DoAsync("Reinstall a node while another is down");
         cluster.Lose(nodes);
-        await cluster.DoAsync("All state directories are lost");
+        await cluster.DoAsync("Recover after all state directories are lost");
         cluster.Lose(["n2", "n3"]);
-        await cluster.DoAsync("More than half of the machines are lost");
+        await cluster.DoAsync("Recover after losing a majority of nodes");
         return cluster.Done;
     }
 
@@ -78,11 +78,11 @@ public sealed class ChangingDocumentTests
         }
         await cluster.TypeAsync("n2", "mbr check quorum");
 
-        await cluster.DoAsync("A pair with a witness gets a third node");
-        await cluster.DoAsync("A machine gets another address");
+        await cluster.DoAsync("Replace the witness with a third node");
+        await cluster.DoAsync("Change a node's address");
         cluster.Lose(["n3"]);
-        await cluster.DoAsync("A machine is lost for ever");
-        await cluster.DoAsync("What a change waits for");
+        await cluster.DoAsync("Remove a permanently failed node");
+        await cluster.DoAsync("Troubleshooting a pending change");
         return cluster.Done;
     }
 }

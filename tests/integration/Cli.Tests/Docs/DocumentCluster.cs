@@ -2,14 +2,14 @@ using System.Security.Cryptography;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>The cluster <c>web</c> of the documents, to which sections of one are done, line by line. After each line one side at most may act; where one could before, one still does.</summary>
+/// <summary>The manual's example cluster <c>web</c>, on which sections of a page are run command by command. After each command, at most one partition may be quorate, and a cluster that had quorum must still have it.</summary>
 internal sealed class DocumentCluster : IDisposable
 {
     private readonly ILookup<string, DocumentCommand> _sections;
     private readonly List<string> _done = [];
     private bool _mayAct;
 
-    /// <summary>Installs the machines; none is configured yet.</summary>
+    /// <summary>Installs the programs on the simulated hosts, without configuring them.</summary>
     public DocumentCluster(ILookup<string, DocumentCommand> sections, IReadOnlyList<string> machines)
     {
         _sections = sections;
@@ -17,13 +17,14 @@ internal sealed class DocumentCluster : IDisposable
         foreach (var machine in machines) Machines.Install(machine, machine == "witness" ? "membership-witness.service" : "membershipd.service");
     }
 
-    /// <summary>Where it runs.</summary>
+    /// <summary>The simulated hosts on which the cluster runs.</summary>
     public DocumentMachines Machines { get; }
 
-    /// <summary>Titles of the sections that were done.</summary>
+    /// <summary>The titles of the sections that have been run.</summary>
     public IReadOnlyList<string> Done => _done;
 
-    /// <summary>Gives some machines the same file and key. The file has the first nodes. Several clusters share a busy machine: shorter timing would take its stalls for losses.</summary>
+    /// <summary>Writes the same configuration and key to the given hosts, and lists them as the initial nodes.</summary>
+    /// <remarks>The timing is <c>lan</c> because several clusters share one busy host. Shorter timeouts would mistake its stalls for node failures.</remarks>
     public void Configure(IReadOnlyList<string> machines, string quorum)
     {
         var nodes = machines.Select(static (name, index) => $$"""  - { name: {{name}}, id: {{index + 1}}, links: ["10.0.0.{{index + 1}}:5405"] }""");
@@ -36,23 +37,23 @@ internal sealed class DocumentCluster : IDisposable
         }
     }
 
-    /// <summary>Types a line that is in no document.</summary>
+    /// <summary>Runs a command that is not part of the manual and expects exit code 0.</summary>
     public Task TypeAsync(string machine, string text) => Machines.RunAsync(new DocumentCommand(0, [machine], text, [0]));
 
-    /// <summary>Does a section as written.</summary>
+    /// <summary>Runs all commands of a section and checks quorum after each one.</summary>
     public async Task DoAsync(string title)
     {
-        Assert.True(_sections.Contains(title), $"there is no section {title} with commands");
+        Assert.True(_sections.Contains(title), $"the page has no section {title} with commands");
         foreach (var command in _sections[title])
         {
             await Machines.RunAsync(command);
             _mayAct = await QuorateSides.OneAtMostAsync(Machines, mustAct: _mayAct);
         }
-        Assert.True(_mayAct, $"nobody may act after {title}");
+        Assert.True(_mayAct, $"no partition has quorum after the section {title}");
         _done.Add(title);
     }
 
-    /// <summary>Machines lose power at once, and their disks where that is said. The programs stay.</summary>
+    /// <summary>Simulates a sudden power loss of hosts, by default with the loss of their state directories. The programs stay installed.</summary>
     public void Lose(IReadOnlyList<string> machines, bool withDisk = true)
     {
         foreach (var machine in machines) Machines.Lose(machine, withDisk);

@@ -6,30 +6,30 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>The machines of a document, on this one: a folder and loopback addresses for each, the programs as they are installed there, and stand-ins for systemctl and scp.</summary>
+/// <summary>Simulates the hosts of a manual page on the local host. Each has its own directory tree, loopback addresses and installed programs. systemctl and scp are replaced by shell functions.</summary>
 internal sealed partial class DocumentMachines : IDisposable
 {
-    /// <summary>A reading command is repeated until it says what the document says, so long.</summary>
+    /// <summary>How long a read-only command is retried until its result matches the manual.</summary>
     private static readonly TimeSpan StateLimit = TimeSpan.FromSeconds(90);
 
-    /// <summary>The first command may have to build the programs.</summary>
+    /// <summary>The timeout of one command. It is long because the first command may have to build the programs.</summary>
     private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Folders that each machine has of its own.</summary>
+    /// <summary>The directories of which each simulated host has a private copy.</summary>
     private static readonly string[] Folders = ["/etc/membership", "/etc/corosync", "/etc/systemd/system", "/run/membership", "/var/lib/membership", "/opt/membership", "/usr/bin", "/usr/sbin"];
 
     private static readonly string[] Asking = ["mbr quorum ", "mbr check ", "mbr config diff", "mbr config reload", "mbr ca "];
 
     private const int FirstNet = 64, LastNet = 250;
 
-    private static int _nets = Random.Shared.Next(FirstNet, LastNet);   // other test runs on this machine have others, most probably
+    private static int _nets = Random.Shared.Next(FirstNet, LastNet);   // Random, so that concurrent test runs on this host are unlikely to collide.
 
     private readonly string _top = Directory.CreateTempSubdirectory("mbr-doc-").FullName;
     private readonly Dictionary<string, string> _networks = [];
-    private readonly string _net = string.Create(CultureInfo.InvariantCulture, $"127.{FirstNet + (Interlocked.Increment(ref _nets) % (LastNet - FirstNet))}.");   // several clusters run side by side
+    private readonly string _net = string.Create(CultureInfo.InvariantCulture, $"127.{FirstNet + (Interlocked.Increment(ref _nets) % (LastNet - FirstNet))}.");   // Each instance gets its own range, because several clusters run in parallel.
 
-    /// <summary>Makes the folders of each machine.</summary>
+    /// <summary>Creates each host's directories and maps the manual's network prefixes to loopback ranges.</summary>
     public DocumentMachines(IEnumerable<string> machines, params ReadOnlySpan<string> networks)
     {
         foreach (var network in networks)
@@ -39,30 +39,30 @@ internal sealed partial class DocumentMachines : IDisposable
                 Directory.CreateDirectory(Path.Combine(_top, machine, folder));
     }
 
-    /// <summary>What <c>mbr</c> asks of a daemon it does within this process, where that is all of a line: a tenth of the processor time that the program's start takes.</summary>
+    /// <summary>Whether simple <c>mbr</c> commands without a pipe run inside the test process. That takes a tenth of the CPU time of starting the program.</summary>
     public bool AsksWithoutProgram { get; init; }
 
-    /// <summary>Puts the programs of this source tree and a unit where the document on installing puts them, without a copy for each machine.</summary>
+    /// <summary>Installs a systemd unit and this source tree's programs at the paths of the installation guide. The programs are symlinked, not copied.</summary>
     public void Install(string machine, string unit)
     {
-        var programs = new DirectoryInfo(Path.Combine(SourceTree.Root, ".build/current")).ResolveLinkTarget(returnFinalTarget: true)!.FullName;   // launchers make it a link
+        var programs = new DirectoryInfo(Path.Combine(SourceTree.Root, ".build/current")).ResolveLinkTarget(returnFinalTarget: true)!.FullName;   // The launcher scripts create this symlink.
         File.CreateSymbolicLink(Path.Combine(_top, machine, "usr/bin/mbr"), Path.Combine(programs, "mbr/mbr"));
         File.CreateSymbolicLink(Path.Combine(_top, machine, "usr/sbin/membershipd"), Path.Combine(programs, "membershipd/membershipd"));
         File.Copy(Path.Combine(SourceTree.Root, "packaging/systemd", unit), Path.Combine(_top, machine, "loaded"));
     }
 
-    /// <summary>The sockets of the daemons that run.</summary>
+    /// <summary>The API socket paths of the running daemons.</summary>
     public IReadOnlyList<string> Sockets =>
         [.. Directory.EnumerateFiles(_top, "membershipd.pid", SearchOption.AllDirectories).Where(IsRunning).Select(static file => Path.Combine(Path.GetDirectoryName(file)!, "run/membership/api.sock"))];
 
-    /// <summary>A machine loses power, and its state directory with it or not.</summary>
+    /// <summary>Simulates a power loss by killing the host's daemon, and optionally deletes its state directory.</summary>
     public void Lose(string machine, bool withDisk)
     {
         Kill(Path.Combine(_top, machine, "membershipd.pid"));
         if (withDisk) Directory.Delete(Path.Combine(_top, machine, "var/lib/membership"), recursive: true);
     }
 
-    /// <summary>Writes a file of a machine; addresses become those of this run.</summary>
+    /// <summary>Writes a file on a simulated host, replacing the manual's addresses with this run's loopback addresses.</summary>
     public void Write(string machine, string path, string text)
     {
         var file = Path.Combine(_top, machine, path.TrimStart('/'));
@@ -71,7 +71,7 @@ internal sealed partial class DocumentMachines : IDisposable
         if (file.EndsWith(".key", StringComparison.Ordinal)) File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
-    /// <summary>Types a command and compares its exit code with the document's.</summary>
+    /// <summary>Runs a command on each of its hosts and compares the exit code and any documented output with the manual.</summary>
     public async Task RunAsync(DocumentCommand command)
     {
         foreach (var machine in command.Machines)
@@ -83,14 +83,14 @@ internal sealed partial class DocumentMachines : IDisposable
                 await Task.Delay(Pace);
                 (code, output) = await TypeAsync(machine, command.Text);
             }
-            Assert.True(IsAsWritten(command, code, output), $"line {command.Line} on {machine}: {command.Text}\nended with {code}\n{output}\n{command.Picture}\n{Logs()}");
+            Assert.True(IsAsWritten(command, code, output), $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.Picture}\n{Logs()}");
         }
     }
 
     private static bool IsAsWritten(DocumentCommand command, int code, string output) =>
         command.ExitCodes.Contains(code) && (command.Picture is null || Shape(command.Picture) == Shape(output));
 
-    // What differs from run to run is left out: number and id of the view, durations, whether the token was timed yet, widths of columns, and that this machine is busy.
+    // Removes what varies between runs: the view number and ID, durations, whether the token rotation has been measured yet, column widths and notes about stalls on a busy host.
     private static string Shape(string screen)
     {
         var text = View().Replace(Busy().Replace(screen, ""), "view");
@@ -118,7 +118,7 @@ internal sealed partial class DocumentMachines : IDisposable
         }
         catch (ArgumentException)
         {
-            // it has ended already
+            // The process has already exited.
         }
     }
 
@@ -205,7 +205,7 @@ internal sealed partial class DocumentMachines : IDisposable
 
     private string Local(string text) => _networks.Aggregate(text, static (result, network) => result.Replace(network.Key, network.Value, StringComparison.Ordinal));
 
-    /// <summary>The last lines of all machines.</summary>
+    /// <summary>Returns the last 15 log lines of each host.</summary>
     public string Logs()
     {
         var logs = new StringBuilder();
@@ -214,7 +214,7 @@ internal sealed partial class DocumentMachines : IDisposable
         return logs.ToString();
     }
 
-    [GeneratedRegex(@"^ ● .* was not scheduled .*\n", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^ ● .* stalled within the last minute .*\n", RegexOptions.Multiline)]
     private static partial Regex Busy();
 
     [GeneratedRegex(@"view \d+ \([0-9a-f.]+\)")]

@@ -1,18 +1,18 @@
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>What the documents tell an operator to type works as they say, with real daemons on loopback addresses; no root needed.</summary>
+/// <summary>Runs the commands of the operator's manual against real daemons on loopback addresses. The tests do not need root.</summary>
 public sealed class DocumentTests
 {
     private const string FromSource = "From source";
 
     private static string Document(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name));
 
-    // What needs root, a service manager and the package is typed by DebianPackageTests.
+    // DebianPackageTests runs the sections that need root, a service manager and the Debian package.
     [Fact]
     public async Task The_first_cluster_is_built_broken_and_repaired_as_written()
     {
         var sections = MarkdownCommands.BySection(Document("first-cluster.md"));
-        string[] ofThePackage = ["Install", "5. Serve an address", "Upgrade and remove"];
+        string[] ofThePackage = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
         Assert.All(ofThePackage, title => Assert.True(sections.Contains(title), title));
         DocumentCommand[] commands = [.. sections[FromSource], .. sections.Where(section => section.Key != FromSource && !ofThePackage.Contains(section.Key)).SelectMany(static section => section)];
         using var machines = new DocumentMachines(["n1", "n2", "n3"], "10.0.0.");

@@ -3,26 +3,27 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>A command line of a document.</summary>
-/// <param name="Line">In the document, from 1.</param>
-/// <param name="Machines">Where it is typed.</param>
-/// <param name="Text">What is typed.</param>
-/// <param name="ExitCodes">What it may end with.</param>
+/// <summary>A shell command from a page of the manual.</summary>
+/// <param name="Line">The one-based line number in the page.</param>
+/// <param name="Machines">The hosts on which the command is run.</param>
+/// <param name="Text">The command line, without its trailing comment.</param>
+/// <param name="ExitCodes">The accepted exit codes.</param>
 internal sealed record DocumentCommand(int Line, IReadOnlyList<string> Machines, string Text, IReadOnlyList<int> ExitCodes)
 {
-    /// <summary>What it prints, but for numbers that differ from run to run: the picture behind its fence; null where there is none.</summary>
+    /// <summary>The expected output, taken from the text block after the command, or null if there is none. Numbers that vary between runs are not compared.</summary>
     public string? Picture { get; init; }
 
-    /// <summary>It changes nothing, so that it can be typed again until it says what the document says.</summary>
+    /// <summary>Whether the command changes nothing, so that it can be retried until its result matches the manual.</summary>
     public bool OnlyAsks => Asking.Any(each => Text.StartsWith(each, StringComparison.Ordinal));
 
     private static readonly string[] Asking = ["mbr status", "mbr quorum status", "mbr check", "mbr node list", "mbr link", "mbr view list"];
 }
 
-/// <summary>The fenced commands of a document: ```sh MACHINE..., one command a line, "# exits N" behind one that does not end with 0; a ```text fence is what the last command before it prints.</summary>
+/// <summary>Extracts the commands from the fenced code blocks of a Markdown page.</summary>
+/// <remarks>A ```sh MACHINE... block has one command per line. A trailing "# exits N" gives a non-zero exit code. A ```text block is the expected output of the preceding command.</remarks>
 internal static partial class MarkdownCommands
 {
-    /// <summary>All commands in order; a fence that is neither commands nor a picture (text, yaml) is an error of the document.</summary>
+    /// <summary>Returns all commands in order. Throws if a code block is neither sh with host names, nor text, nor yaml.</summary>
     public static IReadOnlyList<DocumentCommand> Read(string document)
     {
         var commands = new List<DocumentCommand>();
@@ -35,7 +36,7 @@ internal static partial class MarkdownCommands
             {
                 var words = line[3..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
                 if (!inFence && !(words is ["text"] or ["yaml"] or ["sh", _, ..]))
-                    throw new FormatException($"line {index + 1}: a fence is ```sh MACHINE..., ```text or ```yaml, not {line}");
+                    throw new FormatException($"line {index + 1}: a code block must start with ```sh MACHINE..., ```text or ```yaml, but starts with {line}");
                 if (picture is not null && commands is [.., var shown]) commands[^1] = shown with { Picture = string.Join('\n', picture) };
                 machines = !inFence && words[0] == "sh" ? words[1..] : null;
                 picture = !inFence && words[0] == "text" ? [] : null;
@@ -48,7 +49,7 @@ internal static partial class MarkdownCommands
         return commands;
     }
 
-    /// <summary>The same by the title of their section.</summary>
+    /// <summary>Returns all commands, grouped by the title of their second-level section.</summary>
     public static ILookup<string, DocumentCommand> BySection(string document)
     {
         var lines = document.Split('\n');

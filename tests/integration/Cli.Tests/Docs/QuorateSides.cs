@@ -4,16 +4,16 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>Who may act on the machines of a document, by the word of every daemon that runs.</summary>
+/// <summary>Checks for split brain on the simulated hosts of a manual page by querying the quorum state of every running daemon.</summary>
 internal static class QuorateSides
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Asks all daemons until each answers and those that may act are in one view. Two views without a common member that both may act are a failure at once.</summary>
-    /// <returns>Some side may act.</returns>
-    /// <param name="machines">Whose daemons are asked.</param>
-    /// <param name="mustAct">Asks until some side may act, too.</param>
+    /// <summary>Polls until all daemons respond and all quorate ones are in the same view. Fails immediately if two quorate views have no member in common.</summary>
+    /// <returns>Whether a partition is quorate.</returns>
+    /// <param name="machines">The hosts whose daemons are queried.</param>
+    /// <param name="mustAct">Whether to keep polling until a partition is quorate.</param>
     public static async Task<bool> OneAtMostAsync(DocumentMachines machines, bool mustAct)
     {
         for (var started = Stopwatch.GetTimestamp(); ; await Task.Delay(Pace))
@@ -21,11 +21,11 @@ internal static class QuorateSides
             var verdicts = await Task.WhenAll(machines.Sockets.Select(AskAsync));
             var acting = verdicts.OfType<Quorum>().Where(static verdict => verdict.Quorate).ToList();
             var views = acting.Select(static verdict => verdict.View.Id).Distinct().Count();
-            if (acting.Any(one => acting.Any(other => !one.View.Members.Intersect(other.View.Members).Any()))) Assert.Fail($"two sides may act:\n{Told()}");
+            if (acting.Any(one => acting.Any(other => !one.View.Members.Intersect(other.View.Members).Any()))) Assert.Fail($"split brain: two partitions are quorate:\n{Told()}");
             if (views <= 1 && (views == 1 || !mustAct) && !verdicts.Contains(null)) return views == 1;
-            if (Stopwatch.GetElapsedTime(started) > Limit) Assert.Fail($"no single side that may act after {Limit}:\n{Told()}");
+            if (Stopwatch.GetElapsedTime(started) > Limit) Assert.Fail($"the cluster did not settle on a single quorate partition within {Limit}:\n{Told()}");
 
-            string Told() => $"{string.Join('\n', verdicts.Select(static verdict => verdict is null ? "no answer" : $"{verdict.View?.Id}: {verdict.Reason}"))}\n{machines.Logs()}";
+            string Told() => $"{string.Join('\n', verdicts.Select(static verdict => verdict is null ? "no response" : $"{verdict.View?.Id}: {verdict.Reason}"))}\n{machines.Logs()}";
         }
     }
 
@@ -39,7 +39,7 @@ internal static class QuorateSides
         }
         catch (MembershipException)
         {
-            return null;   // it is starting
+            return null;   // The daemon is still starting.
         }
     }
 }
