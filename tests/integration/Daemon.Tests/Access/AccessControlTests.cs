@@ -6,7 +6,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>The one point every call passes, over real connections; as other users of the machine tests/system/EndToEnd calls.</summary>
+/// <summary>Tests the authorization check that every gRPC call passes, over real connections. Calls from other local users are tested in tests/system/EndToEnd.</summary>
 public sealed class AccessControlTests
 {
     [Fact]
@@ -31,8 +31,8 @@ public sealed class AccessControlTests
 
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
         Assert.Equal(
-            "membership.v1.AdminService/Leave needs the role operate; you are cert:reader with the role read (api.roles[0] names cert:reader). " +
-            "To allow it, add cert:reader to api.roles.operate in membership.yaml on this node and send the daemon SIGHUP; root may call without.",
+            "membership.v1.AdminService/Leave requires the role operate; you are cert:reader with the role read (api.roles[0] lists cert:reader). " +
+            "To allow the call, add cert:reader to api.roles.operate in membership.yaml on this node and send SIGHUP to the daemon. The root user needs no entry.",
             failure.Status.Detail);
         var error = RichError.From(failure);
         Assert.NotNull(error);
@@ -54,7 +54,7 @@ public sealed class AccessControlTests
         var invoker = server.Remote("c").CreateCallInvoker();
         var raw = Marshallers.Create(bytes => bytes, (byte[] bytes) => bytes);
 
-        // Unary on the wire whatever the method is: the decision comes before the first message.
+        // Every method can be called the same way, whatever its streaming type, because authorization happens before the first message.
         foreach (var method in MethodTable.Read().All)
         {
             var name = method.Name.Split('/');
@@ -79,7 +79,7 @@ public sealed class AccessControlTests
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
     }
 
-    /// <summary>Else whoever has no role could make the daemon read as much as a request may hold.</summary>
+    /// <summary>If requests were read first, a caller without any role could make the daemon read a request of the maximum size.</summary>
     [Fact]
     public async Task Single_requests_are_refused_before_they_are_read()
     {
@@ -129,7 +129,7 @@ public sealed class AccessControlTests
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:ops");
         var admin = new AdminService.AdminServiceClient(server.Remote("ops"));
 
-        await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));   // what would change, as the doctor asks
+        await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));   // a dry run, as mbr doctor requests it; not audited
         await Assert.ThrowsAsync<RpcException>(async () => await admin.SetVotesAsync(new SetVotesRequest { Node = 3, Votes = 5 }));
         await admin.WhoAmIAsync(new WhoAmIRequest());
 
@@ -147,8 +147,8 @@ public sealed class AccessControlTests
         for (var i = 0; i < 1000; i++) await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
         server.Audit.FlushAll();
 
-        Assert.Equal("audit: cert:knocker (none) was refused membership.v1.AdminService/Leave, which needs the role operate. " +
-            "If it should be allowed, add the caller to api.roles.operate and send SIGHUP; if not, find out who that is", server.Log.Of(6031)[0]);
+        Assert.Equal("audit: cert:knocker (none) was denied membership.v1.AdminService/Leave, which requires the role operate. " +
+            "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller", server.Log.Of(6031)[0]);
         Assert.InRange(server.Log.Of(6031).Count, 1, 10);
         Assert.Contains(server.Log.Of(6032), line => line.Contains("cert:knocker", StringComparison.Ordinal));
         Assert.Equal(1000, server.Control.DeniedCount);
@@ -183,7 +183,7 @@ public sealed class AccessControlTests
     {
         try
         {
-            await call.ResponseStream.MoveNext(CancellationToken.None);   // a first message is as good as an end: it was not refused
+            await call.ResponseStream.MoveNext(CancellationToken.None);   // a first response, like a normal end of the stream, shows that the call was allowed
             return StatusCode.OK;
         }
         catch (RpcException failure)

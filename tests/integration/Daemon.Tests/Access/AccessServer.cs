@@ -16,7 +16,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Guarded services on a Unix socket and over mutual TLS on the loopback, with an authority of their own.</summary>
+/// <summary>A test gRPC server with access control. It listens on a Unix socket and with mutual TLS on loopback, and has its own CA.</summary>
 internal sealed class AccessServer : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -47,18 +47,18 @@ internal sealed class AccessServer : IAsyncDisposable
 
     public TlsFiles ServerFiles { get; }
 
-    public TlsListener Listener { get; private set; } = null!;   // set by StartAsync, as all below
+    public TlsListener Listener { get; private set; } = null!;   // StartAsync sets this and TcpAddress
 
     public Uri TcpAddress { get; private set; } = null!;
 
-    /// <summary>Disposing throws for unexpected exceptions that the test has not declared.</summary>
+    /// <summary>Collects unexpected exceptions. Disposing the server throws if there are any that the test has not declared.</summary>
     public UnexpectedErrors Errors { get; } = new();
 
     public TestServices Services { get; } = new();
 
     public string Socket => Path("api.sock");
 
-    /// <summary>With the roles as ROLE=GRANTEE, for example <c>read=others</c>. With a network it listens at all addresses and serves those.</summary>
+    /// <summary>Starts a server. Each role is written as ROLE=GRANTEE, for example <c>read=others</c>. If <paramref name="within"/> is given, the server listens on all addresses but accepts only connections to local addresses in that network.</summary>
     public static async Task<AccessServer> StartAsync(ConnectionLimits? limits = null, IPNetwork? within = null, params string[] roles)
     {
         var server = new AccessServer(roles);
@@ -89,7 +89,7 @@ internal sealed class AccessServer : IAsyncDisposable
 
     public GrpcChannel Local() => Own(UnixChannel.Open(Socket));
 
-    /// <summary>A channel over TLS with a fresh certificate of this name.</summary>
+    /// <summary>Opens a TLS channel with a newly issued client certificate for the given name.</summary>
     public GrpcChannel Remote(string name, params string[] alternatives) => Remote(ClientFiles(name, alternatives));
 
     public GrpcChannel Remote(TlsFiles files, string? host = null) => Own(TlsChannel.Open(host is null ? TcpAddress : new UriBuilder(TcpAddress) { Host = host }.Uri, files));
@@ -115,7 +115,7 @@ internal sealed class AccessServer : IAsyncDisposable
 
     public string Path(string name) => System.IO.Path.Combine(_directory.FullName, name);
 
-    /// <summary>Replaces a file as an operator would: a new one is renamed into place.</summary>
+    /// <summary>Replaces a file atomically, as an operator would: writes a new file and renames it into place.</summary>
     public void Write(string name, string text)
     {
         var temporary = Path($"{name}.new");
@@ -146,16 +146,16 @@ internal sealed class AccessServer : IAsyncDisposable
     }
 }
 
-/// <summary>A few methods of different roles that do next to nothing.</summary>
+/// <summary>Stub implementations of a few methods that require different roles.</summary>
 internal sealed class TestServices : MembershipService.MembershipServiceBase
 {
     private readonly TaskCompletionSource _floodBegan = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _floodEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Ends when <see cref="Subscribe"/> has been called.</summary>
+    /// <summary>Completes when <see cref="Subscribe"/> has been called.</summary>
     public Task FloodBegan => _floodBegan.Task;
 
-    /// <summary>Ends when a call of <see cref="Subscribe"/> has ended.</summary>
+    /// <summary>Completes when a call to <see cref="Subscribe"/> has ended.</summary>
     public Task FloodEnded => _floodEnded.Task;
 
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(new GetStatusResponse());
@@ -166,7 +166,7 @@ internal sealed class TestServices : MembershipService.MembershipServiceBase
         await Task.Delay(Timeout.Infinite, context.CancellationToken);
     }
 
-    /// <summary>Sends for ever, as fast as the client takes it.</summary>
+    /// <summary>Sends responses endlessly, as fast as the client reads them.</summary>
     public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
         var much = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = Google.Protobuf.ByteString.CopyFrom(new byte[64 * 1024]) } } } };
@@ -187,7 +187,7 @@ internal sealed class TestServices : MembershipService.MembershipServiceBase
     }
 }
 
-/// <summary>An administration whose commands are not there: what is tested comes before them.</summary>
+/// <summary>An admin service that implements only WhoAmI. The tests need no other method, because authorization runs before the method does.</summary>
 internal sealed class WhoAmIOnly(AccessControl control) : AdminService.AdminServiceBase
 {
     public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => Task.FromResult(control.Describe(context, request.Can));

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>What the log of a daemon says about calls that fail: mistakes of the program once, clients that are gone not at all.</summary>
+/// <summary>Tests how the daemon logs failed gRPC calls: a bug in a service is logged once, and a client disconnect is not logged at all.</summary>
 public sealed class CallLogTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -33,7 +33,7 @@ public sealed class CallLogTests
         Assert.IsType<InvalidOperationException>(line.Exception);
     }
 
-    /// <summary>To the server, a process that is killed is a socket that closes without a word.</summary>
+    /// <summary>The server sees a killed client process as a socket that closes without notice, so the test just closes the socket.</summary>
     [Theory]
     [InlineData("unary")]
     [InlineData("half a request")]
@@ -53,7 +53,7 @@ public sealed class CallLogTests
 
             client.Cut();
 
-            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(Patience));   // it is the server's side that counts
+            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(Patience));   // the client's exception is irrelevant; the test checks the server's log
             Assert.True(await host.Ended.WaitAsync(Patience));
         }
 
@@ -62,7 +62,7 @@ public sealed class CallLogTests
 
     private sealed record Line(LogLevel Level, int Id, string Category, string Text, Exception? Exception);
 
-    /// <summary>Keeps warnings and worse, as the daemon's filters let them pass.</summary>
+    /// <summary>Records the warnings and errors that pass the daemon's log filters.</summary>
     private sealed class WarningLog : ILoggerProvider
     {
         public ConcurrentQueue<Line> Lines { get; } = new();
@@ -71,7 +71,7 @@ public sealed class CallLogTests
 
         public void Dispose()
         {
-            // Nothing is open.
+            // There is nothing to release.
         }
 
         private sealed class Category(WarningLog log, string name) : ILogger
@@ -94,10 +94,10 @@ public sealed class CallLogTests
 
         public WarningLog Log { get; } = new();
 
-        /// <summary>One for each call of which the server has read the headers.</summary>
+        /// <summary>Released once for each call whose headers the server has read.</summary>
         public SemaphoreSlim Asked { get; } = new(0);
 
-        /// <summary>One for each call that the server has done with.</summary>
+        /// <summary>Released once for each call that the server has finished.</summary>
         public SemaphoreSlim Ended { get; } = new(0);
 
         private string Socket => Path.Combine(_directory.FullName, "api.sock");
@@ -138,7 +138,7 @@ public sealed class CallLogTests
         }
     }
 
-    /// <summary>A client with one connection, which can be cut.</summary>
+    /// <summary>A client with a single connection that the test can close abruptly.</summary>
     private sealed class Client : IDisposable
     {
         private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -189,7 +189,7 @@ public sealed class CallLogTests
             _socket.Dispose();
         }
 
-        // A stream of the client is one request to the server: it has begun, and never ends.
+        // Calls a unary method as a client-streaming one and never completes the stream, so the server sees a request that never ends.
         private async Task SendHalfAsync()
         {
             var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
@@ -202,21 +202,21 @@ public sealed class CallLogTests
 
     private sealed class FailingService : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => throw new InvalidOperationException("a mistake");
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => throw new InvalidOperationException("a bug");
 
-        public override Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) => throw new InvalidOperationException("a mistake");
+        public override Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) => throw new InvalidOperationException("a bug");
 
         public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
         {
             await requestStream.MoveNext(context.CancellationToken);
-            throw new InvalidOperationException("a mistake");
+            throw new InvalidOperationException("a bug");
         }
     }
 
-    /// <summary>Its calls go on until their client is gone.</summary>
+    /// <summary>A service whose calls keep running until their client disconnects.</summary>
     private sealed class WaitingService : MembershipService.MembershipServiceBase
     {
-        /// <summary>One for each call under way.</summary>
+        /// <summary>Released once for each call that has started.</summary>
         public SemaphoreSlim Began { get; } = new(0);
 
         public override async Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context)
@@ -237,7 +237,7 @@ public sealed class CallLogTests
         {
             await requestStream.MoveNext(context.CancellationToken);
             Began.Release();
-            // A session reads until its stream fails, whatever becomes of the call.
+            // A session keeps reading until its stream fails, even if the call is cancelled.
             using var own = new CancellationTokenSource();
             var ends = requestStream.Current.Level == DeliveryLevel.Safe ? own.Token : context.CancellationToken;
             while (await requestStream.MoveNext(ends)) continue;

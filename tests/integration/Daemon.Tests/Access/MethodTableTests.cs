@@ -19,7 +19,7 @@ public sealed class MethodTableTests
         Assert.Empty(missing);
     }
 
-    /// <summary>What only operators may call is audited, but for the two that only look.</summary>
+    /// <summary>Every method that requires the operate or admin role is marked as mutating, and so audited, except for two read-only methods.</summary>
     [Fact]
     public void What_an_operator_changes_is_audited()
     {

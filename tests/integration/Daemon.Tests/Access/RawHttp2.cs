@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Bytes of an HTTP/2 client that no library would be: it opens every window as far as it goes and asks for nothing but one call.</summary>
+/// <summary>Builds the raw bytes of an HTTP/2 client that opens every flow-control window to the maximum and makes a single call. No client library behaves this way.</summary>
 internal static class RawHttp2
 {
     // RFC 9113, 6; RFC 7541, 6.2.2 and appendix A.
@@ -11,7 +11,7 @@ internal static class RawHttp2
     private const byte EndStream = 1, EndHeaders = 4;
     private const int WindowMax = int.MaxValue, WindowAtFirst = 65535;
 
-    /// <summary>The preface, and a call with an empty message.</summary>
+    /// <summary>Returns the connection preface, followed by a call with an empty request message.</summary>
     public static byte[] Call(string path)
     {
         var window = new byte[6];
@@ -47,5 +47,5 @@ internal static class RawHttp2
         return frame;
     }
 
-    private static byte[] Text(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];   // shorter than 127
+    private static byte[] Text(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];   // the one-byte length prefix requires fewer than 127 characters
 }

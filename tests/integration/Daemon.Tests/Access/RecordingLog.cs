@@ -3,14 +3,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Keeps every line that is logged.</summary>
+/// <summary>A logger that records every log line, for tests to inspect.</summary>
 internal sealed class RecordingLog : ILogger, ILoggerFactory
 {
     private readonly ConcurrentQueue<(int Id, string Text)> _lines = new();
 
     private readonly ConcurrentDictionary<int, TaskCompletionSource<string>> _first = new();
 
-    /// <summary>Ends with the first line of this event.</summary>
+    /// <summary>Returns a task that completes with the first line logged with this event id.</summary>
     public Task<string> FirstOf(int id) => Awaited(id).Task;
 
     public IReadOnlyList<string> Of(int id) => [.. _lines.Where(line => line.Id == id).Select(line => line.Text)];
@@ -21,7 +21,7 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
 
     public void Dispose()
     {
-        // Holds nothing; a factory has to have it.
+        // There is nothing to release; ILoggerFactory requires this method.
     }
 
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;

@@ -31,7 +31,7 @@ public sealed class RoleBookTests
         var book = Book((Role.App, "user:alice"), (Role.Read, "user:1001"), (Role.Operate, "group:ops"), (Role.Admin, "group:51"));
 
         Assert.Equal(Role.App, book.ResolveRole(Process(1000)).Role);
-        Assert.Equal("api.roles[0] names user:alice", book.ResolveRole(Process(1000)).Reason);
+        Assert.Equal("api.roles[0] lists user:alice", book.ResolveRole(Process(1000)).Reason);
         Assert.Equal(Role.Read, book.ResolveRole(Process(1001)).Role);
         Assert.Equal(Role.Operate, book.ResolveRole(Process(1002, 50)).Role);
         Assert.Equal(Role.Operate, book.ResolveRole(Process(1002, 1002, 7, 50)).Role);
@@ -69,7 +69,7 @@ public sealed class RoleBookTests
         Assert.Equal(Role.Unspecified, book.ResolveRole(Process(8)).Role);
     }
 
-    /// <summary>All sets of up to three grants out of eight, for all callers, against the rule in one line: the highest role of the grants that match.</summary>
+    /// <summary>Checks every subset of eight grants, for each kind of caller, against a one-line model: the result is the highest role among the matching grants.</summary>
     [Fact]
     public void The_role_is_the_highest_that_any_matching_entry_grants()
     {

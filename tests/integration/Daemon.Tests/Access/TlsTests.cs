@@ -13,7 +13,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>What mutual TLS keeps out, and that certificates change while the daemon runs. Everything on the loopback.</summary>
+/// <summary>Tests which connections mutual TLS rejects, and certificate rotation while the daemon runs. All connections use loopback.</summary>
 public sealed class TlsTests
 {
     [Theory]
@@ -30,7 +30,7 @@ public sealed class TlsTests
         Assert.Equal((identity, Role.Read), (answer.Identity, answer.Role));
     }
 
-    /// <summary>Where certificates are renewed in place, the link to them has a time of its own, which stays.</summary>
+    /// <summary>When a certificate is renewed in place, the modification time of a symbolic link to it does not change. The reload must check the link's target.</summary>
     [Fact]
     public void Certificates_to_which_links_lead_are_read_again_too()
     {
@@ -68,7 +68,7 @@ public sealed class TlsTests
     public async Task A_client_without_a_certificate_or_with_one_of_another_authority_fails_the_handshake()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
-        var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // of the same name
+        var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // same name as the server's CA
         var foreign = server.Files("foreign", AccessServer.Issue(other, CertificateUse.Client, "ops", []), server.Path("ca.pem"));
 
         var strange = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, foreign));
@@ -77,7 +77,7 @@ public sealed class TlsTests
         Assert.True(strange.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, strange.ToString());
         Assert.True(bare is IOException or AuthenticationException, bare.ToString());
         var refusals = server.Log.Of(6055);
-        Assert.Contains(refusals, line => line.Contains("its certificate (CN=ops) is not good", StringComparison.Ordinal));
+        Assert.Contains(refusals, line => line.Contains("its certificate (CN=ops) is not valid", StringComparison.Ordinal));
         Assert.Contains(refusals, line => line.Contains("it has no certificate", StringComparison.Ordinal));
         Assert.Equal(0, server.Control.DeniedCount);
     }
@@ -164,7 +164,7 @@ public sealed class TlsTests
 
         await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.Patience));
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("none of the authorities vouches for it any more", StringComparison.Ordinal));
+        Assert.Contains(server.Log.Of(6055), line => line.Contains("is no longer signed by a trusted CA", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -181,7 +181,7 @@ public sealed class TlsTests
 
         Assert.Equal(Role.Admin, (await WhoAmI(server, files)).Role);
         Assert.False(watch.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
-        Assert.DoesNotContain(server.Log.Of(6055), static line => line.Contains("vouches", StringComparison.Ordinal));
+        Assert.DoesNotContain(server.Log.Of(6055), static line => line.Contains("no longer signed by a trusted CA", StringComparison.Ordinal));
     }
 
     private static (X509Certificate2 Root, IssuedCertificate Between, IssuedCertificate Leaf) IssueThrough()
@@ -204,11 +204,11 @@ public sealed class TlsTests
     }
 
     [Theory]
-    [InlineData("10.0.0.0/24:7801", "10.0.0.1:7801", null)]             // the node's own address first
+    [InlineData("10.0.0.0/24:7801", "10.0.0.1:7801", null)]             // the node's own address is preferred
     [InlineData("192.0.2.0/24:7801", "192.0.2.7:7801", null)]
     [InlineData("198.51.100.0/24:7801", "0.0.0.0:7801", "198.51.100.0/24")]
     [InlineData("[fd00::]/64:7801", "[::]:7801", "fd00::/64")]
-    [InlineData("198.51.100.9:7801", "198.51.100.9:7801", null)]         // can be bound before it is there
+    [InlineData("198.51.100.9:7801", "198.51.100.9:7801", null)]         // can be bound before the host has the address
     [InlineData("0.0.0.0:7801", "0.0.0.0:7801", null)]
     public void A_network_in_which_the_machine_has_no_address_yet_is_awaited(string tcp, string at, string? awaited)
     {
@@ -227,7 +227,7 @@ public sealed class TlsTests
         var refused = await Assert.ThrowsAsync<RpcException>(async () => await new AdminService.AdminServiceClient(server.Remote(files, "127.0.0.2")).WhoAmIAsync(new WhoAmIRequest()));
 
         Assert.Equal((Role.Read, StatusCode.Unavailable), (served.Role, refused.StatusCode));
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("nobody is served at 127.0.0.2", StringComparison.Ordinal));
+        Assert.Contains(server.Log.Of(6055), line => line.Contains("the local address 127.0.0.2 is outside the configured network", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -237,17 +237,17 @@ public sealed class TlsTests
         using var first = Watch(server, server.ClientFiles("c"));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         using var idle = new TcpClient();
-        await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);   // never shakes hands, and counts
+        await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);   // never starts the TLS handshake, but counts towards the limit
 
         var failure = await EventuallyFailsAsync(() => WhoAmI(server, server.ClientFiles("d")));
 
         Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("the limit of one source", StringComparison.Ordinal));
+        Assert.Contains(server.Log.Of(6055), line => line.Contains("the per-source limit", StringComparison.Ordinal));
         Assert.Equal(Role.Admin, (await new AdminService.AdminServiceClient(server.Local()).WhoAmIAsync(new WhoAmIRequest())).Role);
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
     }
 
-    /// <summary>The five seconds are real time and cannot be made shorter: Kestrel measures them.</summary>
+    /// <summary>This test takes five seconds of real time. Kestrel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
     public async Task Who_connects_and_says_nothing_is_cut_off()
     {
@@ -260,7 +260,7 @@ public sealed class TlsTests
         Assert.Equal(0, read);
     }
 
-    /// <summary>The five seconds are real time and cannot be made shorter: the kernel measures them.</summary>
+    /// <summary>This test takes five seconds of real time. The kernel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
     public async Task Who_asks_for_a_long_stream_and_never_reads_it_is_cut_off_within_five_seconds()
     {
@@ -272,7 +272,7 @@ public sealed class TlsTests
         await server.Services.FloodBegan.WaitAsync(AccessServer.Patience);
         var from = Stopwatch.GetTimestamp();
         await server.Services.FloodEnded.WaitAsync(AccessServer.Patience);
-        await EventuallyAsync(() => server.Listener.Count == 0);   // the connection is put away a moment later
+        await EventuallyAsync(() => server.Listener.Count == 0);   // the connection is cleaned up shortly afterwards
 
         Assert.True(Stopwatch.GetElapsedTime(from) >= HalfOpenConnections.CutAfter / 2);
     }
@@ -285,11 +285,11 @@ public sealed class TlsTests
         var stranger = CertificateAuthority.Create("b", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var files = new TlsFiles { Authorities = Path.Combine(directory, "ca"), Certificate = Path.Combine(directory, "cert"), Key = Path.Combine(directory, "key") };
 
-        Assert.Contains("does not exist. Make one with mbr ca issue", Refused(), StringComparison.Ordinal);
+        Assert.Contains("does not exist. Create it with mbr ca issue", Refused(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, "nothing");
-        Assert.Contains("holds no certificate in PEM", Refused(), StringComparison.Ordinal);
+        Assert.Contains("contains no PEM certificate", Refused(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, IssueThrough().Between.CertificatePem);
-        Assert.Contains("without the one at the top", Refused(), StringComparison.Ordinal);
+        Assert.Contains("contains only intermediate CA certificates", Refused(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, authority.CertificatePem);
         File.WriteAllText(files.Certificate, authority.CertificatePem);
         File.WriteAllText(files.Key, authority.KeyPem);
@@ -298,7 +298,7 @@ public sealed class TlsTests
         File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         TlsIdentity.Load(files);
         File.WriteAllText(files.Key, stranger.KeyPem);
-        Assert.Contains("is not the private key", Refused(), StringComparison.Ordinal);
+        Assert.Contains("is not the PEM private key", Refused(), StringComparison.Ordinal);
         Directory.Delete(directory, true);
 
         string Refused() => Assert.Throws<TlsFileException>(() => TlsIdentity.Load(files)).Message;
@@ -324,15 +324,15 @@ public sealed class TlsTests
     private static async Task<string> ServerSerialAsync(AccessServer server, TlsFiles files)
     {
         await using var stream = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
-        return stream.RemoteCertificate!.GetSerialNumberString();   // there is one, or the handshake had failed
+        return stream.RemoteCertificate!.GetSerialNumberString();   // not null, because the handshake succeeded
     }
 
-    // In TLS 1.3 the client has finished before the server has looked at its certificate: the refusal comes with the first answer.
+    // In TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection therefore shows only on the first read.
     private static async Task TalkAsync(AccessServer server, SslClientAuthenticationOptions options)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
-        await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null); // the server is not what this test doubts
+        await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null); // this test does not verify the server's certificate
         options.TargetHost = "127.0.0.1";
         await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessServer.Patience);
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());

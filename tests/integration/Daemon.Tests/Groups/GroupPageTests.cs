@@ -5,7 +5,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Pages of the list of groups: their limits, and that together they are the whole list.</summary>
+/// <summary>Tests the pagination of ListGroups: the page limits, and that the pages add up to the complete list.</summary>
 public sealed class GroupPageTests
 {
     [Theory]
@@ -37,7 +37,7 @@ public sealed class GroupPageTests
     [Fact]
     public void Pages_one_after_the_other_are_the_whole_list_in_the_order_of_bytes()
     {
-        string[] names = [.. Names(2500), "\u00e4", "\uffee", "\U0001f600"];   // the last two change places where characters are compared
+        string[] names = [.. Names(2500), "\u00e4", "\uffee", "\U0001f600"];   // the last two sort the other way round in UTF-16 than in UTF-8
         var got = new List<string>();
         Proto.ListGroupsResponse page;
         do

@@ -7,7 +7,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Readers of the group log: what concerns them, all of it, in order, and nothing else.</summary>
+/// <summary>Tests that a reader of the group log gets all events of its own groups, in order, and no others.</summary>
 public sealed class GroupReaderTests
 {
     private static readonly RingId Ring = new(new NodeId(1), 4, 7);
@@ -102,7 +102,7 @@ public sealed class GroupReaderTests
         {
             Deliver(GroupOf(i));
             if (i % 7 == 0) _hub.OnBatchEnd();
-            // Never further ahead than half of the log: being too slow is another test's affair.
+            // Keep the writer at most half of the log ahead of the readers. Another test covers readers that are overrun.
             SpinWait.SpinUntil(() => Enumerable.Range(0, interests.Length).All(at => i - Volatile.Read(ref read[at]) < 500) || reading.Any(task => task.IsFaulted));
         }
         _hub.OnBatchEnd();

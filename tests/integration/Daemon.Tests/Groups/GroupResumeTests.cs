@@ -8,7 +8,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Watches that begin after a position: all of their group that followed it, nothing else, or nothing at all.</summary>
+/// <summary>Tests watches that resume after a log position. Such a watch gets exactly the later events of its group, or it is rejected.</summary>
 public sealed class GroupResumeTests
 {
     private const int LogBytes = 256 * 1024;
@@ -27,7 +27,7 @@ public sealed class GroupResumeTests
     [Fact]
     public void After_any_position_of_two_interleaved_groups_a_watch_gets_exactly_what_followed_in_its_own()
     {
-        const int Begun = 2;   // a position for the beginning of each recording
+        const int Begun = 2;   // the start of each group's recording takes one position
         _hub.Watch(NewReader(), "a");
         _hub.Watch(NewReader(), "b");
         for (var i = 0; i < 300; i++) Deliver(i % 3 == 0 ? "b" : "a", "x"u8);
@@ -49,7 +49,7 @@ public sealed class GroupResumeTests
         _hub.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
         _hub.OnBatchEnd();
-        Deliver("g", "2"u8);   // of the batch under way
+        Deliver("g", "2"u8);   // part of the current, unpublished batch
 
         var reader = Resume("g", 2);
         Assert.Empty(Read(reader));
@@ -59,7 +59,7 @@ public sealed class GroupResumeTests
         Deliver("g", "4"u8);
         _hub.OnBatchEnd();
 
-        Assert.Equal([4L], Read(reader));   // what nobody reads has no position
+        Assert.Equal([4L], Read(reader));   // an event of a group without readers takes no position
         Assert.Equal(4, reader.Position);
     }
 
@@ -117,7 +117,7 @@ public sealed class GroupResumeTests
         Assert.Equal(_log.LastPosition - 2, _hub.RecordedAfter("g"));   // before its own join
 
         Change("g", joined: [], left: [Own(Here)], GroupReason.Leave);
-        Assert.Null(_hub.RecordedAfter("g"));   // the node reports no message from here on
+        Assert.Null(_hub.RecordedAfter("g"));   // from here on, the node delivers no message of this group
         var left = _log.NextPosition - 1;
         _hub.RegisterPendingJoin(Here + 1, NewReader(), "g", 1, excludeOwnMessages: false);
         Change("g", joined: [Own(Here + 1)], left: [], GroupReason.Join);
@@ -157,7 +157,7 @@ public sealed class GroupResumeTests
 
         Assert.Equal([3L], Read(Resume("g", 2)));
         _hub.Release("g");
-        Assert.Equal(1, _hub.RecordedAfter("g"));   // for it has a reader again
+        Assert.Equal(1, _hub.RecordedAfter("g"));   // still recorded, because the group has a reader again
         Assert.False(_hub.Retain("nobody reads this"));
         Assert.Null(_hub.RecordedAfter("nobody reads this"));
     }
@@ -227,7 +227,7 @@ public sealed class GroupResumeTests
 
         Assert.Null(_hub.WatchAfter(NewReader(), "g", 2));
         again.MarkOverrun(offset);
-        Assert.Equal((2L, true), (again.Position, again.IsOverrun));   // what could not be given is not counted as given
+        Assert.Equal((2L, true), (again.Position, again.IsOverrun));   // an event that could not be delivered does not advance the position
     }
 
     [Fact]
@@ -242,7 +242,7 @@ public sealed class GroupResumeTests
         _hub.OnBatchEnd();
 
         var oldest = _log.GetOldestResumablePosition();
-        Assert.Equal(101, oldest);   // one for the beginning
+        Assert.Equal(101, oldest);   // the start of the recording takes one position
         Assert.Null(_hub.WatchAfter(NewReader(), "g", oldest - 1));
         var reader = Resume("g", oldest);
         reader.Refresh();

@@ -6,10 +6,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Sessions over real Unix sockets, on one or several nodes in this process.</summary>
+/// <summary>Tests group sessions over real Unix sockets, with one or more nodes running in the test process.</summary>
 public class GroupServiceTests
 {
-    /// <summary>Whether the sessions of these tests go on on a lane.</summary>
+    /// <summary>Whether the sessions in these tests switch from gRPC to the local fast-path socket.</summary>
     protected virtual bool UsesLane => false;
 
     [Fact]
@@ -223,7 +223,7 @@ public class GroupServiceTests
         var taken = await second.UntilMembersAsync(1);
 
         Assert.Equal((9U, "MEMBERSHIPS_LIMIT"), (refused.Handle, refused.Reason));
-        Assert.Contains("as many memberships as it can hold", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("has reached its limit of group memberships", refused.Message, StringComparison.Ordinal);
         Assert.Equal("g4", taken.Group);
     }
 
@@ -263,7 +263,7 @@ public class GroupServiceTests
         Assert.Equal((StatusCode.Unavailable, "NODE_LEAVING"), (failure.StatusCode, RichError.From(failure)?.Reason));
         Assert.InRange(receipts.Count, 1, sent);
         var ordered = receipts.TakeWhile(receipt => receipt.Failure.Length == 0).ToList();
-        Assert.All(receipts.Skip(ordered.Count), receipt => Assert.NotEqual("", receipt.Failure));   // nothing is delivered behind a failure
+        Assert.All(receipts.Skip(ordered.Count), receipt => Assert.NotEqual("", receipt.Failure));   // no message is delivered after one that failed
         Assert.DoesNotContain(receipts, receipt => receipt.Failure.Contains("unknown", StringComparison.OrdinalIgnoreCase));
         Assert.Equal(ordered.Select(receipt => (receipt.Seq, receipt.Index)), delivered.Select(message => (message.Seq, message.Index)));
         Assert.Equal(Enumerable.Range(0, ordered.Count).Select(number => $"{number}"), delivered.Select(message => message.Payload.ToStringUtf8().TrimEnd()));
@@ -351,11 +351,11 @@ public class GroupServiceTests
         {
             try
             {
-                await session.SendAsync(Enumerable.Range(sent, 20).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(16 * 1024))), level: level);   // large, so that many wait for the ring
+                await session.SendAsync(Enumerable.Range(sent, 20).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(16 * 1024))), level: level);   // large payloads, so that many messages queue up for the ring
             }
             catch (Exception ended) when (ended is RpcException or InvalidOperationException)
             {
-                return sent + 20;   // of the last ones it is not known whether the daemon took them
+                return sent + 20;   // an upper bound: the daemon may or may not have accepted the last batch
             }
         }
     }
@@ -367,7 +367,7 @@ public class GroupServiceTests
             while (true)
             {
                 receipts.AddRange((await session.NextAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
-                underWay.TrySetResult();   // messages flow, and more follow
+                underWay.TrySetResult();   // messages are being delivered, and more are in flight
             }
         }
         catch (RpcException ended)

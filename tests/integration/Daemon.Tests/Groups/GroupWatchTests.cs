@@ -8,7 +8,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Watches of groups that were cut off, or lost, go on where they were: nothing is left out, nothing comes twice, or they are told that it cannot be.</summary>
+/// <summary>Tests resuming a group watch after a disconnect or a lost connection. The watch either continues without gaps or duplicates, or fails with an error that says why it cannot.</summary>
 public sealed class GroupWatchTests
 {
     private static readonly TimeSpan Moment = TimeSpan.FromTicks(1);
@@ -26,10 +26,10 @@ public sealed class GroupWatchTests
         await using var first = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
         await using var beside = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
         for (var i = 0; i < 40; i++) await sender.SendAsync($"{i}", handle: i % 4 == 0 ? 2U : 1U);
-        await sender.SendAsync([ByteString.CopyFrom(new byte[40_000])]);   // beside the ring
+        await sender.SendAsync([ByteString.CopyFrom(new byte[40_000])]);   // large enough to be stored outside the circular buffer
         await sender.LeaveAsync();
         var all = await first.UntilAsync(happened => happened.Membership is { Members.Count: 0 });
-        Assert.Equal(33, all.Count);   // the members now, 30 messages, a large one, and the leave
+        Assert.Equal(33, all.Count);   // the initial membership, 30 small messages, the large message and the leave
 
         for (var at = 0; at < all.Count; at++)
         {
@@ -83,15 +83,15 @@ public sealed class GroupWatchTests
         var overwritten = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since });
 
         Assert.Equal(("POSITION_GONE", "0"), (nobody.Reason, nobody.Oldest));
-        Assert.Contains("group g was not recorded here in the whole time since position", nobody.Sentence, StringComparison.Ordinal);
+        Assert.Contains("group g was not recorded continuously since position", nobody.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_GONE", $"{since}"), (before.Reason, before.Oldest));
-        Assert.Contains($"Watch again with after_position {since}, or with 0 from now on.", before.Sentence, StringComparison.Ordinal);
+        Assert.Contains($"Restart the watch with after_position {since}, or with 0 for new events only.", before.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (ahead.Reason, ahead.Oldest));
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (beyondAll.Reason, beyondAll.Oldest));
         Assert.Equal(("POSITION_GONE", "0"), (elsewhere.Reason, elsewhere.Oldest));
         Assert.Contains(watch.Boot, elsewhere.Sentence, StringComparison.Ordinal);
         Assert.Equal("POSITION_GONE", overwritten.Reason);
-        Assert.Contains("no longer kept", overwritten.Sentence, StringComparison.Ordinal);
+        Assert.Contains("no longer available", overwritten.Sentence, StringComparison.Ordinal);
         await using var resumed = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
         Assert.Equal(ulong.Parse(overwritten.Oldest) + 1, (await resumed.NextAsync()).Position);
     }
@@ -127,8 +127,8 @@ public sealed class GroupWatchTests
         var missed = await again.UntilAsync(happened => happened.Membership?.Joined.Contains(other.Self) == true);
 
         Assert.Equal((1, "did not read"), (daemons[0].Groups.Clients.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
-        Assert.Contains($"Watch again with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
-        var all = held.Events.Where(happened => happened.Cut is null).Concat(missed).Skip(1).ToList();   // the first is the members as it began
+        Assert.Contains($"Restart the watch with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
+        var all = held.Events.Where(happened => happened.Cut is null).Concat(missed).Skip(1).ToList();   // the first event is the initial membership
         Assert.Equal(all.Select(happened => happened.Position).Distinct().Order(), all.Select(happened => happened.Position));
         Assert.Equal(["join", "1", "leave", "join"], all.Select(happened => happened.Message?.Payload.ToStringUtf8() ?? $"{happened.Membership.Reason}".ToLowerInvariant()));
     }
@@ -145,12 +145,12 @@ public sealed class GroupWatchTests
         while (!watching.IsCompleted)
         {
             time.Pass(TimeSpan.FromSeconds(5));
-            await Task.WhenAny(watching, Task.Delay(1));   // until the cut has come to the call
+            await Task.WhenAny(watching, Task.Delay(1));   // give the disconnect time to reach the call
         }
 
         var ended = await Assert.ThrowsAsync<RpcException>(() => watching);
         Assert.Equal((StatusCode.ResourceExhausted, "WATCH_CUT"), (ended.StatusCode, RichError.From(ended)?.Reason));
-        Assert.Contains("Watch again after the position of the last event that came.", ended.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("Restart the watch after the position of the last event received.", ended.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(0, daemons[0].Groups.WatchCount);
     }
 
@@ -178,7 +178,7 @@ public sealed class GroupWatchTests
         await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.Opened.Boot });
         var missed = await watch.UntilAsync(happened => happened.Position >= join.Position);
 
-        Assert.Contains("Open another session and join again; what was missed of a group is read with WatchGroup after that position", cut.Reason, StringComparison.Ordinal);
+        Assert.Contains("Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position", cut.Reason, StringComparison.Ordinal);
         Assert.Equal(own[^1].Position, cut.Resume);
         Assert.Equal(join.Position, missed[^1].Position);
         var texts = own.Concat(missed).Where(happened => happened.Message is not null).Select(happened => happened.Message.Payload.ToStringUtf8().TrimEnd());
@@ -203,7 +203,7 @@ public sealed class GroupWatchTests
         time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
         await using (var early = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, early.Boot);
         await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // counted from the latest watch
+        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // the retention period counts from the most recent watch
         await using (var later = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, later.Boot);
         await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
         await UntilAsync(() =>
@@ -249,7 +249,7 @@ public sealed class GroupWatchTests
             while (!next.IsCompleted)
             {
                 time.Pass(GroupSession.StallTimeout / 4);
-                await Task.WhenAny(next, Task.Delay(1));   // a moment for what became due
+                await Task.WhenAny(next, Task.Delay(1));   // give the timers that became due time to run
             }
             var happened = await next;
             if (happened.Cut is { } cut) return (events, cut);
@@ -279,7 +279,7 @@ public sealed class GroupWatchTests
         }
     }
 
-    /// <summary>A client of WatchGroup whose first response is there.</summary>
+    /// <summary>A WatchGroup client that has received its first response.</summary>
     private sealed class Watch : IAsyncDisposable
     {
         private readonly AsyncServerStreamingCall<Proto.WatchGroupResponse> _call;
@@ -304,7 +304,7 @@ public sealed class GroupWatchTests
             return _events.Dequeue();
         }
 
-        /// <summary>Events up to one of this kind, with it.</summary>
+        /// <summary>Reads events up to and including the first one that satisfies the predicate.</summary>
         public async Task<List<Proto.GroupEvent>> UntilAsync(Func<Proto.GroupEvent, bool> isLast)
         {
             List<Proto.GroupEvent> events = [];
@@ -326,7 +326,7 @@ public sealed class GroupWatchTests
         }
     }
 
-    /// <summary>A client of WatchGroup that takes its first response when the test lets it, the others at once.</summary>
+    /// <summary>A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.</summary>
     private sealed class HeldWriter : IServerStreamWriter<EncodedResponse>
     {
         private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);

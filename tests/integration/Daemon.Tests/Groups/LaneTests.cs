@@ -5,19 +5,19 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>All that holds for sessions holds on their lanes.</summary>
+/// <summary>Runs all group session tests again over the local fast-path socket.</summary>
 public sealed class GroupServiceLaneTests : GroupServiceTests
 {
     protected override bool UsesLane => true;
 }
 
-/// <summary>So does what becomes of clients that do not read.</summary>
+/// <summary>Runs the slow-client tests again over the local fast-path socket.</summary>
 public sealed class SlowClientLaneTests : SlowClientTests
 {
     protected override bool UsesLane => true;
 }
 
-/// <summary>Who gets a lane, and what ends it.</summary>
+/// <summary>Tests which clients may connect to the fast-path socket, and what closes such a connection.</summary>
 public sealed class LaneTests
 {
     [Fact]
@@ -66,7 +66,7 @@ public sealed class LaneTests
     [Theory]
     [InlineData(new byte[] { 255, 255, 255, 127, 1 }, StatusCode.ResourceExhausted)]   // longer than any request
     [InlineData(new byte[] { 255, 255, 255, 255, 1 }, StatusCode.ResourceExhausted)]
-    [InlineData(new byte[] { 2, 0, 0, 0, 255, 255 }, StatusCode.Internal)]             // no protobuf
+    [InlineData(new byte[] { 2, 0, 0, 0, 255, 255 }, StatusCode.Internal)]             // not valid protobuf
     public async Task What_is_no_request_ends_the_session_with_the_reason(byte[] bytes, StatusCode status)
     {
         await using var daemons = await TestDaemons.StartAsync(1);
@@ -74,7 +74,7 @@ public sealed class LaneTests
         using var call = daemons[0].Client(channel).Session();
         await using var lane = await TestLane.TakeAsync(daemons[0], await TicketAsync(call));
 
-        await lane!.WriteAsync(bytes);   // the ticket was good
+        await lane!.WriteAsync(bytes);   // not null, because the ticket was valid
         var end = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
 
         Assert.Equal(status, end.StatusCode);
@@ -103,7 +103,7 @@ public sealed class LaneTests
             for (var at = 0; at < bytes.Length;)
             {
                 var length = Math.Min(random.Next(1, random.Next(2) == 0 ? 20 : 100_000), bytes.Length - at);
-                await lane!.WriteAsync(bytes[at..(at + length)]);   // the ticket was good
+                await lane!.WriteAsync(bytes[at..(at + length)]);   // not null, because the ticket was valid
                 at += length;
             }
         });

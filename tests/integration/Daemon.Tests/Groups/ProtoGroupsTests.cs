@@ -4,7 +4,7 @@ using Membership.Daemon.Groups;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Why a group has changed, in the words of the contract.</summary>
+/// <summary>Tests the mapping of the reasons for a group membership change to the API's enum.</summary>
 public sealed class ProtoGroupsTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>A client that reads runs is told the same as any other, in fewer bytes.</summary>
+/// <summary>Tests runs, which pack consecutive messages or receipts into one entry. A client that accepts runs gets the same information as any other client, in fewer bytes.</summary>
 public sealed class RunTests
 {
     [Fact]
@@ -53,21 +53,21 @@ public sealed class RunTests
         while (runs.Sum(static run => 1 + run.Following) <= Messages) runs.AddRange(await sender.ReceiptsAsync(1));
 
         var receipts = runs.SelectMany(static run => Enumerable.Range(0, 1 + (int)run.Following).Select(behind => (run.Failure, run.Counter + (ulong)behind, run.Seq, run.Index + (uint)behind))).ToList();
-        Assert.Contains("longer than", receipts[TooLargeAt].Failure, StringComparison.Ordinal);
+        Assert.Contains("exceeds the limit", receipts[TooLargeAt].Failure, StringComparison.Ordinal);
         receipts.RemoveAt(TooLargeAt);
         Assert.Equal(messages.Select(static message => ("", message.Counter, message.Seq, message.Index)), receipts);
         Assert.Equal(payloads, messages.Select(static message => message.Payload));
         Assert.InRange(runs.Count, 2, Messages / 2);
     }
 
-    // From piece to piece now and then one thing changes; a piece may be of a group that is not recorded, or a change of members.
+    // Delivers random frames in which the group, sender session or level occasionally changes between entries. Some entries belong to a group that is not recorded, and some are membership changes.
     private static void DeliverFrames(GroupEventRouter hub, Random random)
     {
         string[] groups = ["a", "b", "of another reader", "of nobody"];
         var (ring, group, session, level, counter) = (new RingId(new NodeId(1), 4, 7), "a", 1U, DeliveryLevel.Agreed, 0UL);
         for (var (frame, seq) = (1, 0UL); frame < 1000; frame++)
         {
-            // The next ring may go on with the very numbers that would continue a run.
+            // A new ring may use exactly the sequence number and index that would continue a run of the old ring.
             var isNewRing = random.Next(10) == 0;
             (ring, seq) = isNewRing ? (ring with { Sequence = ring.Sequence + 4 }, seq) : (ring, seq + 1);
             for (var (index, pieces) = (random.Next(2), random.Next(3) == 0 ? 1 : random.Next(40)); index < pieces; index++)
@@ -106,7 +106,7 @@ public sealed class RunTests
         return events;
     }
 
-    // As group.proto says it.
+    // Expands a run into single events, as specified in group.proto.
     private static IEnumerable<Proto.GroupEvent> Expanded(Proto.GroupEvent run)
     {
         var each = run.Clone();

@@ -12,7 +12,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Sends are read where they lie: as protobuf would, and no longer than the ring thread needs them.</summary>
+/// <summary>Tests the in-place parsing of send requests. The result must match protobuf's, and the buffer is kept only as long as the ring thread needs it.</summary>
 public sealed class SendBatchTests
 {
     [Fact]
@@ -41,7 +41,7 @@ public sealed class SendBatchTests
         var together = 0;
         for (var run = 0; run < 200; run++)
         {
-            // Fields behind the payloads too: they must not be taken for one.
+            // Set the fields that are encoded after the payloads too. The parser must not mistake them for a payload.
             var send = new Proto.SendToGroup { Handle = 1, Level = Proto.DeliveryLevel.Safe, WithoutReceipts = true };
             for (var count = random.Next(100); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(Bytes(random, random.Next(8) == 0 ? random.Next(5000) : random.Next(3) * 40)));
             using var batch = SendBatch.From(send);
@@ -82,7 +82,7 @@ public sealed class SendBatchTests
     [Fact]
     public void Spoiled_bytes_are_what_protobuf_says_they_are()
     {
-        var parser = Proto.GroupRequest.Parser.WithDiscardUnknownFields(true);   // as the daemon reads all requests
+        var parser = Proto.GroupRequest.Parser.WithDiscardUnknownFields(true);   // the daemon parses all requests this way
         var random = new Random(4);
         var whole = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 300, Payloads = { ByteString.CopyFrom(Bytes(random, 40)), ByteString.Empty }, Level = Proto.DeliveryLevel.Safe } }.ToByteArray();
         var refused = 0;
@@ -118,10 +118,10 @@ public sealed class SendBatchTests
     public async Task The_block_goes_back_with_the_last_answer_and_not_before()
     {
         var window = new ReceiptWindow(new ReceiptTable(1024), new BatchSignal());
-        var tag = await window.ReserveAsync(CancellationToken.None);   // there is room: goes on on this thread
+        var tag = await window.ReserveAsync(CancellationToken.None);   // the window is not full, so the test continues on this thread
         window.Reserve(1, bytes: 0, receiptOnFailureOnly: false);
         var request = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) } } };
-        var send = SessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // a send
+        var send = SessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // not null, because the request is a send
         Assert.True(send.TryReadNextPayload(out var first));
         var sink = send.AddSubmissionReference(window);
         Assert.True(send.TryReadNextPayload(out _));
@@ -153,7 +153,7 @@ public sealed class SendBatchTests
 
         void Consume()
         {
-            using var send = SessionRequest.Parse(bytes).Send!;   // a send
+            using var send = SessionRequest.Parse(bytes).Send!;   // not null, because the request is a send
             while (send.TryReadNextPayload(out _))
             {
             }
@@ -178,10 +178,10 @@ public sealed class SendBatchTests
     {
         var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
         Assert.Null(read.Send);
-        return read.Message!;   // one of the two is there
+        return read.Message!;   // either Send or Message is set
     }
 
-    // Whatever of this size the pool would hand out on this thread, without keeping it.
+    // Returns the arrays of this size that the pool would hand out on this thread. They are all returned to the pool again.
     private static List<byte[]> Rentable(int length)
     {
         List<byte[]> rented = [.. Enumerable.Range(0, 64).Select(_ => ArrayPool<byte>.Shared.Rent(length))];

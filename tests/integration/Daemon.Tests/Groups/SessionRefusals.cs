@@ -4,22 +4,22 @@ using Proto = Membership.V1;
 
 namespace Membership.Tests.Groups;
 
-/// <summary>Joins that are refused, each in one word and one sentence, wherever a session is served: by a daemon, or by a test cluster. Linked into the tests of both.</summary>
+/// <summary>The error codes and messages of rejected joins, which must be the same for a real daemon and for a test cluster. This file is linked into the test projects of both.</summary>
 internal static class SessionRefusals
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     private static readonly (uint Handle, string Reason, string Message)[] Expected =
     [
-        (1, "GROUP_NAME", "The group name is empty: use 1 to 255 bytes of UTF-8."),
-        (1, "HANDLE_IN_USE", "handle 1 is in use for the group \"the first, of many\". Choose another one."),
-        (1, "HANDLE_IN_USE", "handle 1 is in use for the group \"the first, of many\". Choose another one."),
-        (2, "ALREADY_JOINED", "the session is in the group already, or its leave is not ordered yet. Wait for the event of the leave, or join from another session."),
-        (9999, "GROUPS_LIMIT", "the session is in 4096 groups, the limit. Leave one of them, or open another session."),
-        (1, "HANDLE_IN_USE", "handle 1 is in use for the group \"the first, of many\". Choose another one."),
+        (1, "GROUP_NAME", "The group name is empty. Use 1 to 255 bytes of UTF-8."),
+        (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
+        (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
+        (2, "ALREADY_JOINED", "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session."),
+        (9999, "GROUPS_LIMIT", "the session has reached the limit of 4096 groups. Leave a group, or open another session."),
+        (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
     ];
 
-    /// <summary>Asks for what is refused and for what is not, and compares the answers.</summary>
+    /// <summary>Sends a sequence of valid and invalid joins, and asserts that exactly the expected ones are rejected.</summary>
     public static async Task HoldAsync(Proto.GroupService.GroupServiceClient client)
     {
         using var session = client.Session();
@@ -35,7 +35,7 @@ internal static class SessionRefusals
         await JoinAsync(session, 1, "one too many", refused);
         await session.RequestStream.WriteAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = 1 } });
         await UntilAsync(session, happened => happened.Membership is { Handle: 1, Left.Count: 1 }, refused);
-        await JoinAsync(session, 9999, "one too many", refused);   // there is room again
+        await JoinAsync(session, 9999, "one too many", refused);   // the session is below the group limit again
 
         Xunit.Assert.Equal(Expected, refused);
     }
@@ -47,7 +47,7 @@ internal static class SessionRefusals
         await UntilAsync(session, happened => happened.Refused?.Handle == handle || happened.Membership is { Joined.Count: 1 } joined && joined.Handle == handle, refused);
     }
 
-    // Responses hold one event, or several; the last of what is waited for ends one here, because one request is under way.
+    // A response may hold several events. Only one request is outstanding at a time, so the awaited event is the last one in its response.
     private static async Task UntilAsync(
         AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session, Func<Proto.GroupEvent, bool> isLast, List<(uint Handle, string Reason, string Message)> refused)
     {

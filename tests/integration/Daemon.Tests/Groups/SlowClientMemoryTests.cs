@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>What clients that do not read cost the daemon, measured in the whole process: nothing else may run in it meanwhile.</summary>
+/// <summary>Measures the memory that the daemon uses for clients that do not read. The measurement covers the whole process, so no other test may run at the same time.</summary>
 [Collection(AloneCollection.Name)]
 public sealed class SlowClientMemoryTests(ITestOutputHelper output)
 {
@@ -17,7 +17,7 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         await using var good = await TestSession.OpenAsync(daemons[0]);
         await good.JoinAsync("g");
         await good.UntilMembersAsync(1);
-        await SendAllAsync(good, Messages);   // the log is full before it is measured
+        await SendAllAsync(good, Messages);   // fill the log before taking the baseline
         var before = GC.GetTotalMemory(forceFullCollection: true);
         var sessions = new List<TestSession>();
         for (var i = 0; i < Deaf; i++)
@@ -30,12 +30,12 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         await SendAllAsync(good, Messages);
 
         var more = GC.GetTotalMemory(forceFullCollection: true) - before;
-        output.WriteLine($"{more / 1048576.0:F1} MiB more with {Deaf} clients, the clients' own buffers in this process included");
+        output.WriteLine($"Memory grew by {more / 1048576.0:F1} MiB with {Deaf} clients, including the clients' own buffers in this process");
         Assert.InRange(more, long.MinValue, 64L * 1024 * 1024);
         foreach (var session in sessions) await session.DisposeAsync();
     }
 
-    // Buffers as little as HTTP/2 allows, since the client's memory is counted here as well.
+    // Opens a channel with the smallest buffers that HTTP/2 allows, because the client's memory is measured too.
     private static GrpcChannel Narrow(string path) => GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
     {
         DisposeHttpClient = true,

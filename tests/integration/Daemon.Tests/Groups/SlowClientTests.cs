@@ -4,10 +4,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Clients that do not read lose their session; the daemon and its other clients go on.</summary>
+/// <summary>Tests that a client that does not read loses its session, and that the daemon and its other clients are not affected.</summary>
 public class SlowClientTests
 {
-    /// <summary>Whether the sessions of these tests go on on a lane.</summary>
+    /// <summary>Whether the sessions in these tests switch from gRPC to the local fast-path socket.</summary>
     protected virtual bool UsesLane => false;
 
     private static readonly TimeSpan Promised = TimeSpan.FromSeconds(5);
@@ -70,7 +70,7 @@ public class SlowClientTests
         Assert.Equal((Proto.GroupReason.ProcessDown, deaf.Self), (change.Reason, Assert.Single(change.Left)));
         Proto.GroupEvent? last = null;
         while (await deaf.NextOrEndAsync() is { } happened) last = happened;
-        Assert.Contains("did not read what was sent to it", last?.Cut?.Reason, StringComparison.Ordinal);
+        Assert.Contains("did not read from its stream", last?.Cut?.Reason, StringComparison.Ordinal);
         Assert.Equal(1, daemons[0].Groups.SessionCount);
     }
 
@@ -116,7 +116,7 @@ public class SlowClientTests
         for (var got = 0; got < count; got++) await session.NextMessageAsync();
     }
 
-    // Which events came before it.
+    // Reads up to the next message and returns the kinds of the events that came before it.
     private static async Task<List<Proto.GroupEvent.EventOneofCase>> UntilMessageAsync(TestSession session)
     {
         List<Proto.GroupEvent.EventOneofCase> before = [];
@@ -128,7 +128,7 @@ public class SlowClientTests
         }
     }
 
-    // A refusal is written by the same loop that writes events: once one comes with nothing before it, the session waits for credit.
+    // Reads the messages that fit into the flow-control window. The same loop writes rejections and events, so a rejection with no event before it shows that the session is waiting for credit.
     private static async Task<List<Proto.GroupEvent>> WindowAsync(TestSession session)
     {
         List<Proto.GroupEvent> window = [];
@@ -141,7 +141,7 @@ public class SlowClientTests
         return [.. window.Where(happened => happened.EventCase == Proto.GroupEvent.EventOneofCase.Message)];
     }
 
-    // Asks for what is always refused; what came before the answer.
+    // Sends a join that is always rejected, and returns the events that arrive before the rejection.
     private static async Task<List<Proto.GroupEvent>> UntilRefusedAsync(TestSession session)
     {
         List<Proto.GroupEvent> before = [];
@@ -154,7 +154,7 @@ public class SlowClientTests
         }
     }
 
-    // Until a message makes what is unread longer: whoever has not read it takes nothing more.
+    // Sends messages until one of them increases the unread backlog, which shows that the stalled client's transport buffers are full.
     private static async Task StandsStillAsync(GroupApi groups, TestSession sender)
     {
         while (true)

@@ -6,14 +6,14 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>The other end of a session's lane, as group.proto describes it.</summary>
+/// <summary>The client end of a session's local fast-path socket, implemented as group.proto specifies it.</summary>
 internal sealed class TestLane : IAsyncDisposable
 {
     private readonly NetworkStream _stream;
 
     private TestLane(NetworkStream stream) => _stream = stream;
 
-    /// <summary>Shows a ticket; null: it is of no use.</summary>
+    /// <summary>Connects and presents a ticket. Returns null if the daemon rejects the ticket.</summary>
     public static async Task<TestLane?> TakeAsync(TestDaemon daemon, ByteString ticket)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -34,13 +34,13 @@ internal sealed class TestLane : IAsyncDisposable
         await WriteAsync(bytes);
     }
 
-    /// <summary>Writes what may be no request at all.</summary>
+    /// <summary>Writes raw bytes, which need not form a valid request.</summary>
     public ValueTask WriteAsync(byte[] bytes) => _stream.WriteAsync(bytes);
 
-    /// <summary>The next response; null at the end.</summary>
+    /// <summary>Reads the next group response, or returns null if the connection is closed.</summary>
     public Task<Proto.GroupResponse?> NextAsync() => NextAsync(Proto.GroupResponse.Parser);
 
-    /// <summary>The same for sessions of another kind.</summary>
+    /// <summary>Reads the next response of any type, such as that of a lock session, or returns null if the connection is closed.</summary>
     public async Task<T?> NextAsync<T>(MessageParser<T> parser) where T : class, IMessage<T> =>
         await ReadAsync(4) is { } length && await ReadAsync(BinaryPrimitives.ReadInt32LittleEndian(length)) is { } response ? parser.ParseFrom(response) : null;
 

@@ -5,7 +5,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>A client's session on a connection of its own.</summary>
+/// <summary>A test client's group session, with its own connection to the daemon.</summary>
 internal sealed class TestSession : IAsyncDisposable
 {
     private readonly GrpcChannel _channel;
@@ -19,7 +19,7 @@ internal sealed class TestSession : IAsyncDisposable
 
     public Proto.SessionOpened Opened { get; private set; } = new();
 
-    /// <summary>Gives credit for every event taken.</summary>
+    /// <summary>Whether the session grants flow-control credit for every event that it receives.</summary>
     public bool GivesCredit { get; init; } = true;
 
     public static async Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesLane = false, bool readsRuns = false)
@@ -30,7 +30,7 @@ internal sealed class TestSession : IAsyncDisposable
         session.Opened = (await session.NextAsync()).Opened;
         session.Self = session.Opened.Self;
         Assert.Equal(usesLane, !session.Opened.Lane.IsEmpty);
-        if (usesLane) session._lane = await TestLane.TakeAsync(daemon, session.Opened.Lane) ?? throw new InvalidOperationException("the daemon does not take its own ticket");
+        if (usesLane) session._lane = await TestLane.TakeAsync(daemon, session.Opened.Lane) ?? throw new InvalidOperationException("the daemon rejected the fast-path ticket that it issued");
         return session;
     }
 
@@ -58,10 +58,10 @@ internal sealed class TestSession : IAsyncDisposable
 
     public Task CompleteAsync() => _lane?.WriteAsync(new Proto.GroupRequest()) ?? _call.RequestStream.CompleteAsync();
 
-    /// <summary>The next event.</summary>
+    /// <summary>Reads the next event. Throws if the stream has ended.</summary>
     public async Task<Proto.GroupEvent> NextAsync() => await NextOrEndAsync() ?? throw new InvalidOperationException("the stream ended");
 
-    /// <summary>The next event, or null at the end.</summary>
+    /// <summary>Reads the next event, or returns null if the stream has ended.</summary>
     public async Task<Proto.GroupEvent?> NextOrEndAsync()
     {
         while (_events.Count == 0)
@@ -74,7 +74,7 @@ internal sealed class TestSession : IAsyncDisposable
         return _events.Dequeue();
     }
 
-    /// <summary>The next event of a kind; others are skipped.</summary>
+    /// <summary>Reads the next event of the given kind, and skips all others.</summary>
     public async Task<Proto.GroupEvent> NextAsync(Proto.GroupEvent.EventOneofCase kind)
     {
         while (true)
@@ -90,7 +90,7 @@ internal sealed class TestSession : IAsyncDisposable
 
     public async Task<Proto.GroupRefused> NextRefusalAsync() => (await NextAsync(Proto.GroupEvent.EventOneofCase.Refused)).Refused;
 
-    /// <summary>Waits for a membership of so many members.</summary>
+    /// <summary>Reads events until a membership change with the given number of members arrives.</summary>
     public async Task<Proto.GroupMembership> UntilMembersAsync(int count)
     {
         while (true)
@@ -100,7 +100,7 @@ internal sealed class TestSession : IAsyncDisposable
         }
     }
 
-    /// <summary>The next receipts, so many of them; other events are skipped.</summary>
+    /// <summary>Reads at least the given number of receipts, and skips all other events.</summary>
     public async Task<List<Proto.Receipt>> ReceiptsAsync(int count)
     {
         List<Proto.Receipt> receipts = [];
@@ -108,7 +108,7 @@ internal sealed class TestSession : IAsyncDisposable
         return receipts;
     }
 
-    /// <summary>Ends as a process that dies does.</summary>
+    /// <summary>Closes the connection abruptly, without leaving any group, as a crashed process would.</summary>
     public async ValueTask DisposeAsync()
     {
         _call.Dispose();

@@ -5,10 +5,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Locks;
 
-/// <summary>Programs with locks that go on on a lane.</summary>
+/// <summary>Tests lock clients that use the local fast-path socket.</summary>
 public sealed class LockLaneTests
 {
-    /// <summary>Nobody knows whether such a program still acts on its locks, and it has time for it.</summary>
+    /// <summary>A client that disconnects without closing its session may still be using its locks, and is entitled to until its lease expires.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -28,10 +28,10 @@ public sealed class LockLaneTests
         await AcquireAsync(other);
 
         if (saysSo) Assert.Equal(StatusCode.OK, await EndOfAsync(call));
-        else Assert.True(Stopwatch.GetElapsedTime(asked) > run, $"another program has the lock after {Stopwatch.GetElapsedTime(asked)}; its holder had {run}");
+        else Assert.True(Stopwatch.GetElapsedTime(asked) > run, $"another client got the lock after {Stopwatch.GetElapsedTime(asked)}, but the previous holder's lease was {run}");
     }
 
-    /// <summary>The daemon's clock for pauses stands still here: the call would never end if it looked for the end of a process first. What a program asks meanwhile nobody hears.</summary>
+    /// <summary>The daemon's clock for delays is frozen in this test, so the call would never end if the daemon first waited for the client process to exit. During such a wait, the client's requests would go unanswered.</summary>
     [Theory]
     [InlineData(false, StatusCode.Aborted)]
     [InlineData(true, StatusCode.InvalidArgument)]
@@ -55,7 +55,7 @@ public sealed class LockLaneTests
         return lane;
     }
 
-    /// <summary>Asks for time again and again, as a program has to also while it waits. Returns for how long it may act on the lock, from when it asked.</summary>
+    /// <summary>Acquires the lock and keeps requesting lease time, as a client must do even while it waits. Returns when the last request was sent, and how long the lease lasts from that moment.</summary>
     private static async Task<(long Asked, TimeSpan Run)> AcquireAsync(TestLane lane)
     {
         await lane.WriteAsync(new HoldRequest { Acquire = new LockAcquire { Request = 1, Name = "orders", Mode = LockMode.Exclusive } });
@@ -67,7 +67,7 @@ public sealed class LockLaneTests
             if (answer?.Granted is not null) (isGranted, answer) = (true, await lane.NextAsync(HoldResponse.Parser));
             Assert.NotNull(answer?.Time);
             if (!isGranted) continue;
-            Assert.True(answer.Time.RunMs > 0, "who hears that he has a lock may act on it, also in a ring that has just formed");
+            Assert.True(answer.Time.RunMs > 0, "a client that is granted a lock must have lease time to use it, even in a ring that has just formed");
             return (asked, TimeSpan.FromMilliseconds(answer.Time.RunMs));
         }
     }
@@ -76,7 +76,7 @@ public sealed class LockLaneTests
     {
         while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit))
         {
-            // All that was said went by the lane.
+            // Just wait for the end of the call: all responses were sent over the fast-path socket.
         }
 
         return call.GetStatus().StatusCode;

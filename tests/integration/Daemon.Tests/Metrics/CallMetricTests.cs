@@ -15,7 +15,7 @@ using Status = Grpc.Core.Status;
 
 namespace Membership.Daemon.Tests.Metrics;
 
-/// <summary>Metrics of what happens around the ring: calls, certificates, the disk.</summary>
+/// <summary>Tests the metrics that do not come from the ring: gRPC calls, certificates and the disk.</summary>
 public sealed class CallMetricTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -59,7 +59,7 @@ public sealed class CallMetricTests
             Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllDataAndRecorded,
             ActivityStopped = span =>
             {
-                if (span.TraceId == caller.TraceId) spans.Add(span);   // other tests run beside this one
+                if (span.TraceId == caller.TraceId) spans.Add(span);   // ignore the spans of tests that run in parallel
             },
         };
         ActivitySource.AddActivityListener(listener);
@@ -75,7 +75,7 @@ public sealed class CallMetricTests
         Assert.Equal("rpc.system=grpc rpc.service=membership.v1.MembershipService rpc.method=GetStatus rpc.grpc.status_code=0", string.Join(' ', answered.TagObjects.Select(tag => $"{tag.Key}={tag.Value}")));
         Assert.InRange(answered.Duration, TimeSpan.FromTicks(1), Limit);
         Assert.Equal((int)StatusCode.PermissionDenied, denied.GetTagItem("rpc.grpc.status_code"));
-        Assert.Equal(ActivityStatusCode.Unset, denied.Status);   // the caller's mistake
+        Assert.Equal(ActivityStatusCode.Unset, denied.Status);   // a client error does not mark the server span as failed
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class CallMetricTests
     public async Task A_failed_write_to_the_state_directory_is_counted_and_the_disk_is_unhealthy()
     {
         await using var node = await OneNode.StartAsync();
-        using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false);   // the node's own one stays whole
+        using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false);   // a separate directory, so that the node's own stays intact
         state.WriteFailed = node.Counters.RecordDiskError;
         var sink = new Sink();
         Directory.Delete(node.Path("disk"), recursive: true);
@@ -121,14 +121,14 @@ public sealed class CallMetricTests
         await sink.Failed.WaitAsync(Limit);
 
         Assert.Contains("\nmembership_disk_errors_total 1\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
-        Assert.Contains("[-] disk: n1 could not write to its state directory within the last minute", (await node.GetAsync("healthz?verbose")).Text, StringComparison.Ordinal);
+        Assert.Contains("[-] disk: n1 failed to write to its state directory within the last minute", (await node.GetAsync("healthz?verbose")).Text, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(30.0, true, "no certificate ends soon")]
-    [InlineData(13.5, false, "ends in 13 days")]
-    [InlineData(-1.0, false, "for clients of other machines has ended")]
-    [InlineData(null, true, "no certificate ends soon")]
+    [InlineData(30.0, true, "no certificate expires soon")]
+    [InlineData(13.5, false, "expires in 13 days")]
+    [InlineData(-1.0, false, "for remote clients has expired")]
+    [InlineData(null, true, "no certificate expires soon")]
     public async Task The_rest_of_the_certificates_time_is_measured_and_judged(double? days, bool isHealthy, string text)
     {
         await using var node = await OneNode.StartAsync();
@@ -149,12 +149,12 @@ public sealed class CallMetricTests
         await using var node = await OneNode.StartAsync();
         Assert.Contains("\nmembership_quorum_malformed_total 0\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
 
-        var snapshot = node.Source.Last!;   // taken for the page
+        var snapshot = node.Source.Last!;   // the metrics request above took a snapshot
         var metric = MetricTable.All.Single(metric => metric.Name == "membership.quorum.malformed");
         Assert.Equal(7, Assert.Single(metric.Read(snapshot with { Ring = snapshot.Ring with { QuorumMalformed = 7 } })).Value);
     }
 
-    // Measured calls, of which nobody may make Multicast.
+    // Starts a server that records call metrics and denies Multicast to every caller.
     private static Task<GrpcServer> ServeAsync(OneNode node)
     {
         var options = new GrpcServerOptions { Authorize = context => context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null };

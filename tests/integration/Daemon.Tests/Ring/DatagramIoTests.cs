@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Real sockets on loopback, driven by the test's own thread: no node, no loop.</summary>
+/// <summary>Tests UDP I/O with real sockets on loopback. The test thread drives the sockets, without a node or a ring loop.</summary>
 public sealed class DatagramIoTests(ITestOutputHelper output)
 {
     private static readonly LinkId A = new(0);
@@ -90,7 +90,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         for (var round = 0; round < 50; round++)
         {
             first.Transmit(A, NodeSet.Of(1).With(2), Bytes(100), 100);
-            first.Transmit(A, NodeSet.Of(1).With(2), Bytes(100), 100); // meets what the kernel has to say about the first
+            first.Transmit(A, NodeSet.Of(1).With(2), Bytes(100), 100); // this send gets the ICMP error that the first one caused
             gone |= Poll(first, new Recorder());
         }
 
@@ -163,7 +163,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         var received = pair.ReceiveAtSecond(passed);
         faults.Set([new FaultRule(null, A, FaultDirection.In, 1)]);
         pair.Second.Transmit(A, NodeSet.Of(0), Bytes(10), 10);
-        Until(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new Recorder { AfterEach = () => Assert.Fail("it passed") }));
+        Until(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new Recorder { AfterEach = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
 
         Assert.InRange(passed, 150, 250);
         Assert.Equal(passed, received.Count);
@@ -217,7 +217,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         io.Open(new Instant(0), reader);
 
         var missing = Assert.IsType<RingHostEvent.LinkNotBound>(Assert.Single(reader.Facts));
-        Assert.Equal((99, "Cannot assign requested address"), (missing.Errno, missing.ErrorText));   // the log adds the number
+        Assert.Equal((99, "Cannot assign requested address"), (missing.Errno, missing.ErrorText));   // the log message adds the errno
         Assert.Equal(new Instant(1_000_000_000), io.NextDeadline);
     }
 
@@ -249,13 +249,13 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         return io.Receive(poll, reader);
     }
 
-    /// <summary>Turns until something is so; each turn waits for the sockets, and what never comes about fails.</summary>
+    /// <summary>Calls <paramref name="turn"/> until the condition holds, and fails the test after 20 s. Each call is expected to wait on the sockets.</summary>
     internal static void Until(Func<bool> isSo, Action turn)
     {
         var start = TimeProvider.System.GetTimestamp();
         while (!isSo())
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromSeconds(20), "not within 20 s");
+            Assert.True(TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromSeconds(20), "the condition was not met within 20 s");
             turn();
         }
     }

@@ -3,7 +3,7 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Processor time of single inputs.</summary>
+/// <summary>Tests the measurement of the CPU time that the ring thread spends on a single input.</summary>
 public sealed class InputMeterTests
 {
     private readonly MonotonicClock _clock = new();
@@ -20,11 +20,11 @@ public sealed class InputMeterTests
         Thread.Sleep(TimeSpan.FromMilliseconds(20));
         var waited = _meter.End(_clock.Now);
 
-        Assert.InRange(worked!.Value, TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));   // it was not short
+        Assert.InRange(worked!.Value, TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));   // not null, because the input was slow enough to be measured
         Assert.Null(waited);
     }
 
-    /// <summary>Keeps this thread busy, whatever else the machine does.</summary>
+    /// <summary>Spins until this thread has used the given CPU time, regardless of other load on the host.</summary>
     internal static void Work(TimeSpan processor)
     {
         var until = Libc.ThreadProcessorTime() + processor;

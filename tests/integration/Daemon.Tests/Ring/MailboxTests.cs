@@ -27,7 +27,7 @@ public sealed class MailboxTests
         var taken = 0;
         while (taken < Posts)
         {
-            // Waits without a limit: a missed wake-up hangs here and the run's time limit tells.
+            // This wait has no timeout. A lost wake-up hangs here, and the test run's time limit reports it.
             Wait(mailbox, poll, wantsSubmits: true, null);
             while (mailbox.Submits.Reader.TryRead(out _)) taken++;
         }
@@ -109,7 +109,7 @@ public sealed class MailboxTests
         for (var bytes = 0L; bytes < Mailbox.SubmitBytesMax; bytes += Size) Assert.True(mailbox.Submits.Writer.TryWrite(large));
 
         Assert.False(mailbox.Submits.Writer.TryWrite(large));
-        Assert.True(mailbox.Submits.Writer.TryWrite(default));   // it takes none
+        Assert.True(mailbox.Submits.Writer.TryWrite(default));   // an empty message uses none of the byte budget
         var waiting = mailbox.Submits.Writer.WriteAsync(large).AsTask();
         using var cancelled = new CancellationTokenSource();
         var givenUp = mailbox.Submits.Writer.WriteAsync(large, cancelled.Token).AsTask();
@@ -154,7 +154,7 @@ public sealed class MailboxTests
         }).Order().ToArray();
 
         Assert.True(lateness[0] >= 0, $"{-lateness[0]} ms early");
-        Assert.InRange(lateness[0], 0, 1); // the best of fifty: a busy machine may hold up the others, a rounded timeout would hold up all
+        Assert.InRange(lateness[0], 0, 1); // check the best of 50: a busy host may delay some waits, but a rounded timeout would delay all
     }
 
     private static void Wait(Mailbox mailbox, PollSet poll, bool wantsSubmits, long? nanoseconds)

@@ -13,8 +13,8 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Whole hosts in one process on loopback: real sockets, real time; each wait is for a state, with a limit.</summary>
-/// <remarks>Beside other tests a ring thread may have to wait for a processor for longer than a token may take, and the ring changes its view.</remarks>
+/// <summary>Tests complete ring hosts in one process, with real loopback sockets and real time. Every wait is for a condition and has a timeout.</summary>
+/// <remarks>These tests run alone. With other tests in parallel, a ring thread could wait for a CPU for longer than the token timeout, which would cause a view change.</remarks>
 [Collection(AloneCollection.Name)]
 public sealed class RingHostTests(ITestOutputHelper output)
 {
@@ -29,7 +29,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var sending = cluster.All.Select(node => node.SendAsync(PerNode)).ToArray();
         await Task.WhenAll(sending).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages everywhere");
+        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
 
         var order = cluster.All[0].Observer.Delivered.ToArray();
         Assert.All(cluster.All, node => Assert.Equal(order, node.Observer.Delivered.ToArray()));
@@ -38,11 +38,11 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var stopped = cluster.All[2].Host.Clock.ToMonotonicNanoseconds(cluster.All[2].Host.Clock.Now);
         await cluster.All[2].Host.DisposeAsync();
-        await cluster.UntilAsync(() => cluster.All[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two left");
+        await cluster.UntilAsync(() => cluster.All[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
         foreach (var node in cluster.All[..2])
         {
             output.WriteLine($"node {node.Id}: view without node 3 after {(node.Observer.ViewAt - stopped) / 1e6:F1} ms");
-            Assert.InRange(node.Observer.ViewAt - stopped, 0, 2_200_000_000); // token + consensus: what is promised even without evidence
+            Assert.InRange(node.Observer.ViewAt - stopped, 0, 2_200_000_000); // token timeout + consensus timeout: the bound that holds even without fast crash detection
         }
     }
 
@@ -57,7 +57,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         Assert.Equal(0, exit.Code);
         Assert.Equal(1, cluster.All[0].Observer.LeftCount);
-        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the one left");
+        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
         Assert.False(cluster.All[0].Host.TrySubmit(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0)));
         await Assert.ThrowsAsync<RingStoppedException>(() => cluster.All[0].Host.QueryAsync(view => view.Now, CancellationToken.None));
         await Assert.ThrowsAsync<RingStoppedException>(() =>
@@ -91,7 +91,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
                 InputMeterTests.Work(new TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) }.LinkDown / 3);
             },
             CancellationToken.None);
-        await cluster.All[0].Host.QueryAsync(_ => true, CancellationToken.None);   // what is told of the other has been told
+        await cluster.All[0].Host.QueryAsync(_ => true, CancellationToken.None);   // once this query returns, the previous input has been reported
 
         var slow = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostEvent.SlowInput>());
         Assert.StartsWith("join-group", slow.Input, StringComparison.Ordinal);
@@ -121,8 +121,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
         var length = TimeSpan.FromSeconds(3);
         var before = cluster.All[1].Host.Clock.Now;
         await cluster.All[1].Host.Freeze(length, CancellationToken.None).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1, 3], "a ring without the frozen one");
-        var answered = await cluster.All[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(Limit);   // asked while it is frozen: left out, it says nothing
+        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1, 3], "a ring without the frozen node");
+        var answered = await cluster.All[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(Limit);   // sent while the host is frozen, so the response comes only after the freeze
         Assert.InRange(answered - before, length, TimeSpan.MaxValue);
 
         await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
@@ -152,7 +152,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         var exit = await cluster.All[0].Host.Completion.WaitAsync(Limit);
 
         Assert.Equal((ExitCode.InputOutput, "cannot write /x: errno 28"), (exit.Code, exit.Message));
-        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "the other goes on");
+        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
     }
 
     [Fact]
@@ -160,13 +160,13 @@ public sealed class RingHostTests(ITestOutputHelper output)
     {
         await using var cluster = new TestCluster(3);
         await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Quiet > TimeSpan.FromSeconds(1)), "quiet");
+        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Quiet > TimeSpan.FromSeconds(1)), "one second without events");
 
         var turns = await TurnsAsync();
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
         var perSecond = (await TurnsAsync() - turns) / 2.0;
 
-        output.WriteLine($"{perSecond:F0} turns per second and host while idle");
+        output.WriteLine($"{perSecond:F0} loop iterations per second per host while idle");
         Assert.InRange(perSecond, 0, 400);
 
         async Task<double> TurnsAsync()
@@ -192,11 +192,11 @@ public sealed class RingHostTests(ITestOutputHelper output)
             await SendAsync(messages);
             if (messages == 0) await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
             var after = await AllocatedAsync();
-            output.WriteLine($"{after.Bytes - bytes} bytes in {after.Turns - turns} turns and {messages} messages");
+            output.WriteLine($"{after.Bytes - bytes} bytes allocated in {after.Turns - turns} loop iterations for {messages} messages");
             allocated.Add(after.Bytes - bytes);
         }
 
-        // A busy machine lets more frames pile up than ever before, and buffers for them are made once. What a message or a turn costs shows in every round.
+        // On a busy host the frame backlog may reach a new peak, which allocates buffers once. An allocation per message or per iteration would show in every round, so check the minimum.
         Assert.InRange(allocated.Min(), 0, 64 * 1024);
 
         async Task SendAsync(int count)
@@ -230,7 +230,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         {
             var expected = message;
             await cluster.All[0].SendAsync(1).WaitAsync(Limit);
-            await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Count == expected), "the message everywhere");
+            await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Count == expected), "the message delivered on every node");
         }
 
         Assert.All(asked.Take(10).Zip(asked.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, pause, TimeSpan.MaxValue));
@@ -275,7 +275,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
         turns = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None) - turns;
 
-        output.WriteLine($"{turns / 2} turns per second");
+        output.WriteLine($"{turns / 2} loop iterations per second");
         Assert.InRange(turns, 0, 400);
     }
 
@@ -291,7 +291,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         output.WriteLine(told.ToString());
         Assert.Equal(told.Nice, nice);
         Assert.Equal(told.Errno == 0, nice == -15);
-        Assert.True(Libc.GetNice() > -15, "another thread is favoured too");
+        Assert.True(Libc.GetNice() > -15, "the priority of another thread was raised too");
     }
 
     [Fact]
@@ -306,7 +306,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         Assert.Equal(2000, cluster.All[0].Sink.Accepted);
     }
 
-    /// <summary>Hosts on 127.0.0.n of one free port.</summary>
+    /// <summary>A cluster of ring hosts in which node n listens on 127.0.0.n. All nodes use the same free port.</summary>
     private sealed class TestCluster : IAsyncDisposable
     {
         private static readonly MemoryReservations Reservations = new();
@@ -333,7 +333,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
                 }
 
                 if (TimeProvider.System.GetElapsedTime(start) > Limit)
-                    Assert.Fail($"not within {Limit}: {what}; " + string.Join("; ", All.Select(node => $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
+                    Assert.Fail($"timed out after {Limit} waiting for: {what}; " + string.Join("; ", All.Select(node => $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
                 await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System);
             }
         }
@@ -418,14 +418,14 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public int[] Members => _members;
 
-        /// <summary>False: messages are counted only, which allocates nothing.</summary>
+        /// <summary>Whether deliveries are stored. If false, they are only counted, which allocates nothing.</summary>
         public bool IsRecording { get; set; } = true;
 
         public long Count => Volatile.Read(ref _count);
 
         public int LeftCount { get; private set; }
 
-        /// <summary>CLOCK_MONOTONIC nanoseconds of the last view.</summary>
+        /// <summary>The time at which the last view was installed, in CLOCK_MONOTONIC nanoseconds.</summary>
         public long ViewAt => Volatile.Read(ref _viewAt);
 
         public TimeSpan Quiet => _clock.Now - new Instant(Volatile.Read(ref _lastEvent));

@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>The sockets of nodes 5 and 7 on loopback while the nodes around them change, turned by the test's own thread.</summary>
+/// <summary>Tests the loopback sockets of nodes 5 and 7 while other nodes are added to and removed from the configuration. The test thread drives the sockets.</summary>
 public sealed class RingSocketsTests
 {
     private static readonly LinkId A = new(0);
@@ -19,7 +19,7 @@ public sealed class RingSocketsTests
         using var seven = new End(7, five.Peers);
         five.Ports.SetNeighbours(default, NodeSet.Of(1));
         DatagramIoTests.Until(() => five.Ports.EstablishedTripwires == NodeSet.Of(1), () => five.Turn(seven));
-        seven.Turn();   // takes what has connected
+        seven.Turn();   // accept the incoming connection
 
         RingPeer[] more = [Peer(3, one), five.Peers[0], five.Peers[1], Peer(9, other)];
         five.Reconfigure(more);
@@ -78,7 +78,7 @@ public sealed class RingSocketsTests
         five.Reconfigure([Peer(5, "127.0.0.4"), five.Peers[1]]);
         five.Ports.SetNeighbours(default, NodeSet.Of(1));
 
-        DatagramIoTests.Until(() => seven.Ports.EstablishedTripwires == NodeSet.Of(0), () => five.Turn(seven));   // recognised by the address it called from
+        DatagramIoTests.Until(() => seven.Ports.EstablishedTripwires == NodeSet.Of(0), () => five.Turn(seven));   // node 7 identifies node 5 by the connection's source address
     }
 
     [Fact]
@@ -110,12 +110,12 @@ public sealed class RingSocketsTests
 
         public RingSockets Ports { get; }
 
-        /// <summary>Positions of the senders.</summary>
+        /// <summary>The sender's position in the node table, for each datagram received.</summary>
         public List<int> Received { get; } = [];
 
         public void Reconfigure(RingPeer[] peers) => Ports.Reconfigure(default, new NodeTable(peers.Select(peer => peer.Node)), peers);
 
-        /// <summary>One turn as the loop does it; the answer is whose tripwire closed.</summary>
+        /// <summary>Runs one iteration as the ring loop would, and returns the nodes whose tripwires closed.</summary>
         public NodeSet Turn()
         {
             Ports.OnTick(default, this);

@@ -7,7 +7,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Paths that loopback's 64 KiB do not show, in a network namespace that the test's own thread makes and takes with it.</summary>
+/// <summary>Tests the code paths that loopback's 64 KiB MTU never reaches. Each test runs in a temporary network namespace created by its own thread.</summary>
 public sealed partial class SegmentationTests
 {
     private const int NewNetwork = 0x4000_0000;
@@ -58,7 +58,7 @@ public sealed partial class SegmentationTests
         });
     }
 
-    /// <summary>Runs on a thread of its own that enters a fresh network namespace; the namespace ends with the thread and its sockets.</summary>
+    /// <summary>Runs a test on a dedicated thread in a new network namespace. The namespace is destroyed when the thread and its sockets are gone.</summary>
     private static void InNamespace(int mtu, Action test)
     {
         Exception? failure = null;

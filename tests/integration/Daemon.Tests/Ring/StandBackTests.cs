@@ -4,7 +4,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>However hard clients press, a ring thread stands back for so short a time that neither the token nor its own links are lost by it.</summary>
+/// <summary>Tests that the ring thread's longest backpressure pause is too short to cause a token timeout or a link timeout, whatever the client load.</summary>
 public sealed class StandBackTests
 {
     [Theory]

@@ -6,7 +6,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Two sets of tripwires on loopback, turned by the test's own thread and the test's own clock.</summary>
+/// <summary>Tests tripwires (idle TCP connections that detect a crash) between two nodes on loopback. The test supplies the thread and the clock.</summary>
 public sealed class TripwireTests
 {
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(100);
@@ -107,7 +107,7 @@ public sealed class TripwireTests
         var peers = DatagramIoTests.Addresses("127.0.0.1", 2, links: 2);
         using var one = new End(peers, self: 0);
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(peers[1].Links[1]); // link A of the peer answers nobody, link B does
+        listener.Bind(peers[1].Links[1]); // the peer listens on link B but not on link A
         listener.Listen();
 
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
@@ -163,7 +163,7 @@ public sealed class TripwireTests
             return _poll.GetReadyEvents(place) != 0 ? Wires.CollectClosed(Now) : NodeSet.Empty;
         }
 
-        /// <summary>The loop would be woken at once.</summary>
+        /// <summary>Returns whether the descriptor is readable, which would wake the ring loop immediately.</summary>
         public bool IsReady()
         {
             _poll.Clear();

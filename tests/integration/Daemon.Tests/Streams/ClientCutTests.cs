@@ -14,17 +14,17 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>What becomes known of clients that are cut off. That they are: SlowClientTests.</summary>
+/// <summary>Tests how the disconnection of a slow client is logged and counted. SlowClientTests covers the disconnection itself.</summary>
 public sealed class ClientCutTests
 {
-    // More than the log keeps: payloads up to 16 KiB lie in it.
+    // These messages exceed the log's capacity. Payloads of up to 16 KiB are stored inline in the log.
     private const int OverwritingMessages = 1200;
     private const int MessageBytes = 16 * 1000;
 
     [Fact]
     public async Task A_watch_that_is_overtaken_counts_as_cut_off()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new HandTime());   // it is not cut off for its stall before
+        await using var daemons = await TestDaemons.StartAsync(1, new HandTime());   // the frozen clock keeps the stall timeout from disconnecting the watch first
         var watch = new HeldWatch();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, watch, new NoContext());
         await watch.IsHeld.WaitAsync(TestDaemons.Limit);
@@ -33,10 +33,10 @@ public sealed class ClientCutTests
         watch.GoOn();
         await watching.WaitAsync(TestDaemons.Limit);
 
-        Assert.Contains("too slow", watch.Last.Cut.Reason, StringComparison.Ordinal);
+        Assert.Contains("read too slowly", watch.Last.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(1, daemons[0].Groups.Clients.DisconnectedAsSlow);
         Assert.Equal(
-            ["client unknown is cut off from its watch of group g: the reader was too slow: what it should read next is overwritten. It can watch again after the position it was told, for 30 s. See what keeps it from reading"],
+            ["client unknown was disconnected from its watch of group g: the client read too slowly, and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was sent. Find out why the client is not reading"],
             daemons[0].Log.Of(6018));
     }
 
@@ -55,10 +55,10 @@ public sealed class ClientCutTests
 
         Assert.Null(await stingy.NextOrEndAsync());
 
-        Assert.Contains("gave no credit", cut.Cut.Reason, StringComparison.Ordinal);
+        Assert.Contains("granted no credit", cut.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(
-            [$"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} is cut off from its session test (another, g): the client gave no credit for the 16384 bytes of its window for 4 s "
-                + "while events waited for it. It has to open another session and join again, and can read what it missed by watching its groups after the position it was told, for 30 s. See what keeps it from reading"],
+            [$"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} was disconnected from its session test (another, g): the client granted no credit for its flow-control window of 16384 bytes for 4 s "
+                + "while events were pending. The client must open a new session and rejoin. For 30 s it can read the missed events by watching its groups from the resume position that it was sent. Find out why the client is not reading"],
             daemons[0].Log.Of(6018));
     }
 
@@ -98,8 +98,8 @@ public sealed class ClientCutTests
         await cuts.RunAsync(ended.Token);
 
         Assert.Equal(LogRateLimiter.LinesPerSecondMax, log.Of(6018).Count);
-        Assert.Equal(["client cut off again: pid:1 from its session (x 99 in 10 s)"], log.Of(6019));
-        Assert.StartsWith("91 clients", Assert.Single(log.Of(6020)), StringComparison.Ordinal);
+        Assert.Equal(["client disconnected again: pid:1 from its session (x 99 in 10 s)"], log.Of(6019));
+        Assert.StartsWith("91 client disconnections", Assert.Single(log.Of(6020)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class ClientCutTests
         }
     }
 
-    /// <summary>A client of WatchGroup that takes its first response when the test lets it, the others at once.</summary>
+    /// <summary>A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.</summary>
     private sealed class HeldWatch : IServerStreamWriter<EncodedResponse>
     {
         private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);

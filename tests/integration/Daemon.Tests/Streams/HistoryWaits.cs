@@ -2,10 +2,10 @@ using Membership.Daemon.Streams;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>Waits for what a history says.</summary>
+/// <summary>Extension methods that wait for a condition on a revision history.</summary>
 internal static class HistoryWaits
 {
-    /// <summary>Waits until something holds. The revision is read before the condition is: what comes between the two may be the last entry for ever.</summary>
+    /// <summary>Waits until the condition holds. The revision is read before the condition is checked, because an entry added between the two steps may be the last one and must not be missed.</summary>
     public static async Task UntilAsync<T>(this RevisionHistory<T> history, Func<bool> holds, TimeSpan within)
         where T : class, IRevisioned
     {

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>The writer of a log stands back for readers that are busy reading, and for nobody else.</summary>
+/// <summary>Tests that the log's writer is throttled for readers that lag but still make progress, and for no other readers.</summary>
 public sealed class ReaderPaceTests
 {
     private const int RingBytes = 1024 * 1024;

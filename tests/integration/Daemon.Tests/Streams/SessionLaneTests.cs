@@ -5,7 +5,7 @@ using Membership.Daemon.Streams.FastPath;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>How a lane puts requests together from the pieces in which they arrive.</summary>
+/// <summary>Tests how a fast-path connection reassembles requests that arrive in fragments.</summary>
 public sealed class SessionLaneTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class SessionLaneTests
         var lengths = new FastPathRequestFormat<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
         using var lane = new FastPathConnection<string>(client, 1 << 20, lengths);
         var last = Framed(FastPathOffer.RingThreadIoBytesMax - 1);
-        client.Arrive([.. Framed(33_000), .. Framed(1), .. last[..3]]);   // the first one enlarges the buffer
+        client.Arrive([.. Framed(33_000), .. Framed(1), .. last[..3]]);   // the first request enlarges the receive buffer
         for (var request = 0; request < 2; request++) Assert.True(await lane.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
         var next = lane.MoveNext(CancellationToken.None);
 
@@ -32,13 +32,13 @@ public sealed class SessionLaneTests
         return bytes;
     }
 
-    /// <summary>Reports that it is readable only while it has bytes, as a socket does.</summary>
+    /// <summary>A fake connection that, like a socket, reports that it is readable only while it has unread bytes.</summary>
     private sealed class ScriptedConnection : IClientConnection
     {
         private ReadOnlyMemory<byte> _unread;
         private IRingClient? _waiting;
 
-        /// <summary>Only after everything before was received.</summary>
+        /// <summary>Makes bytes available to read. All earlier bytes must have been received already.</summary>
         public void Arrive(byte[] bytes)
         {
             Assert.True(_unread.IsEmpty);

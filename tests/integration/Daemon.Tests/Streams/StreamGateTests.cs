@@ -4,7 +4,7 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>Streams of one kind: how many, and what became of those that have ended. How threads meet there: tests/coyote, suite wakeups-gate.</summary>
+/// <summary>Tests the limit on open streams of one kind, and the counters of closed streams. The suite wakeups-gate in tests/coyote covers concurrent use.</summary>
 public sealed class StreamGateTests
 {
     [Fact]

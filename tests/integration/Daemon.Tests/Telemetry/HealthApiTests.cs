@@ -6,7 +6,7 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>The health service over a real socket.</summary>
+/// <summary>Tests the gRPC health service over a real socket.</summary>
 public sealed class HealthApiTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -79,16 +79,16 @@ public sealed class HealthApiTests
         watches.Add(await WatchAsync());
 
         Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
-        Assert.Contains("256 streams already, the limit", refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("256 streams, which is the limit", refused.Status.Detail, StringComparison.Ordinal);
         foreach (var watch in watches) watch.Dispose();
     }
 
-    private static string SocketOf(OneNode node) => Path.Combine(Path.GetDirectoryName(node.Configuration.File)!, "api.sock");   // the file is in a directory
+    private static string SocketOf(OneNode node) => Path.Combine(Path.GetDirectoryName(node.Configuration.File)!, "api.sock");   // not null, because the path includes a directory
 
     private static Task<GrpcServer> ServeAsync(OneNode node, HealthApi api) =>
         GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = SocketOf(node) }, map => map.MapGrpcService(api), CancellationToken.None);
 
-    /// <summary>Counts the timers that would tick.</summary>
+    /// <summary>A time provider that counts the periodic timers created through it.</summary>
     private sealed class NoTimers : TimeProvider
     {
         private int _periodic;

@@ -9,10 +9,10 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>The table of metrics and its two forms.</summary>
+/// <summary>Tests the table of metrics and its two export formats: Prometheus text and a .NET meter.</summary>
 public sealed partial class MetricTests
 {
-    // Fixed for dashboards: what this version of the daemon can know, under the names promised for it.
+    // Dashboards depend on these metrics, so their names, kinds and units must not change.
     private static readonly (string Name, MetricKind Kind, string Unit)[] Promised =
     [
         ("membership.members", MetricKind.Gauge, "{node}"),
@@ -140,7 +140,7 @@ public sealed partial class MetricTests
         listener.Start();
 
         var snapshot = await node.Source.TakeSnapshotAsync(CancellationToken.None);
-        bridge.RecordNewMeasurements(snapshot!);   // the ring thread answers
+        bridge.RecordNewMeasurements(snapshot!);   // not null, because the ring thread is responding
         histogram.Add(80_000);
         bridge.RecordNewMeasurements(snapshot!);
         listener.RecordObservableInstruments();

@@ -19,7 +19,7 @@ using Membership.Node;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>One node of a configuration, its ring thread and its telemetry, in this process on loopback.</summary>
+/// <summary>Runs one node of a cluster configuration, with its ring thread and telemetry, in the test process on loopback.</summary>
 internal sealed class OneNode : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-telemetry-");
@@ -33,7 +33,7 @@ internal sealed class OneNode : IAsyncDisposable
         var result = ConfigurationReader.Read(file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
         Assert.Empty(result.Errors.Select(m => m.ToString()));
         File.WriteAllText(Path("k"), "a key, for its age");
-        Configuration = result.Configuration!;   // no mistakes, as just seen
+        Configuration = result.Configuration!;   // not null, because there were no errors
         var self = Configuration.Nodes[0];
         _state = StateDirectory.Open(Path("state"), acceptNewIdentity: false);
         var boot = new IncarnationId(1, 0xabcdef);
@@ -73,7 +73,7 @@ internal sealed class OneNode : IAsyncDisposable
 
     public ViewHistory Views { get; } = new();
 
-    /// <summary>What its keeper would be told; there is none.</summary>
+    /// <summary>The resource states that would be sent to the keeper. This node has no keeper.</summary>
     public ResourceFeed Resources { get; }
 
     public RingHost Host { get; }
@@ -84,10 +84,10 @@ internal sealed class OneNode : IAsyncDisposable
 
     public HttpClient Page { get; private set; } = null!;   // set by StartAsync
 
-    /// <summary>A file of its directory.</summary>
+    /// <summary>Returns the path of a file in the node's temporary directory.</summary>
     public string Path(string name) => System.IO.Path.Combine(_directory.FullName, name);
 
-    /// <summary>Starts it and waits for its first view.</summary>
+    /// <summary>Starts a node and waits for its first view.</summary>
     public static async Task<OneNode> StartAsync(string telemetry = "", int nodes = 1)
     {
         var node = new OneNode(telemetry, nodes);

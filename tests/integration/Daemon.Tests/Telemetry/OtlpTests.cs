@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>Measurements reach a collector, over both protocols; a collector here takes whatever comes and keeps its bytes.</summary>
+/// <summary>Tests that telemetry reaches an OTLP collector over both gRPC and HTTP. The fake collector accepts every request and stores its bytes.</summary>
 public sealed class OtlpTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -33,7 +33,7 @@ public sealed class OtlpTests
             Assert.Contains("north", metrics, StringComparison.Ordinal);
             Assert.DoesNotContain("of the environment", metrics, StringComparison.Ordinal);
             var views = node.Views.LastRevision;
-            await node.Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None);   // far beyond a short stall: the node forms its ring anew
+            await node.Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None);   // much longer than a short stall, so the node forms a new ring
             await node.Views.WaitAsync(views, CancellationToken.None).AsTask().WaitAsync(Limit);
             var spans = await collector.FirstAsync(tracesPath, Daemon.Telemetry.ViewSpans.SpanName);
             Assert.Contains("gather", spans, StringComparison.Ordinal);
@@ -52,13 +52,13 @@ public sealed class OtlpTests
         var running = Task.WhenAll(node.Telemetry!.Start(ends.Token));   // set by StartAsync
         for (var look = 0; look < 3; look++) Assert.Equal(HttpStatusCode.OK, (await node.GetAsync("livez")).Status);
 
-        Assert.Contains("takes no measurements over Grpc", await node.Log.FirstOf(6041).WaitAsync(Limit), StringComparison.Ordinal);
+        Assert.Contains("over Grpc; data is lost until the export works again", await node.Log.FirstOf(6041).WaitAsync(Limit), StringComparison.Ordinal);
         Assert.False(running.IsFaulted);
         await ends.CancelAsync();
         await running.WaitAsync(Limit);
     }
 
-    /// <summary>Listens on loopback.</summary>
+    /// <summary>A fake OTLP collector that listens on loopback.</summary>
     private sealed class Collector : IAsyncDisposable
     {
         private readonly WebApplication _app;
@@ -85,13 +85,13 @@ public sealed class OtlpTests
             return collector;
         }
 
-        /// <summary>The first body for a path that has some text in it.</summary>
+        /// <summary>Waits for the first request to the given path whose body contains the text, and returns that body.</summary>
         public async Task<string> FirstAsync(string path, string text)
         {
             while (true)
             {
                 if (_received.FirstOrDefault(r => r.Path == path && r.Body.Contains(text, StringComparison.Ordinal)) is { Body: { } body }) return body;
-                Assert.True(await _more.WaitAsync(Limit), $"nothing with {text} came to {path}: {string.Join(' ', _received.Select(r => r.Path).Distinct())}");
+                Assert.True(await _more.WaitAsync(Limit), $"no request to {path} contained {text}; paths received: {string.Join(' ', _received.Select(r => r.Path).Distinct())}");
             }
         }
 

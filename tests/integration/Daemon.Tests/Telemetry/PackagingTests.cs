@@ -4,7 +4,7 @@ using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>Dashboard, alert rules and unit below packaging/ fit the daemon they come with.</summary>
+/// <summary>Tests that the dashboard, alert rules and systemd units in packaging/ match the daemon that they ship with.</summary>
 public sealed partial class PackagingTests
 {
     internal static readonly string Packaging = Path.Combine(Root(), "packaging");
@@ -18,7 +18,7 @@ public sealed partial class PackagingTests
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.Counters.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         node.Counters.WitnessGranted = static () => true;
-        await using var runner = await OneNode.StartAsync(ResourceMetricTests.Section);   // alone and quorate: a node without quorum has no word on resources
+        await using var runner = await OneNode.StartAsync(ResourceMetricTests.Section);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
         await ResourceMetricTests.RunAsync(runner);
         var there = PageName().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
 
@@ -114,7 +114,7 @@ public sealed partial class PackagingTests
             case JsonValueKind.Object:
                 foreach (var property in element.EnumerateObject())
                 {
-                    if (property.Name is "expr" or "query" && property.Value.ValueKind == JsonValueKind.String) found.Add(property.Value.GetString()!);   // a string, as just seen
+                    if (property.Name is "expr" or "query" && property.Value.ValueKind == JsonValueKind.String) found.Add(property.Value.GetString()!);   // not null, because the value is a string
                     else Collect(property.Value, found);
                 }
                 break;
@@ -127,7 +127,7 @@ public sealed partial class PackagingTests
     private static string Root()
     {
         var at = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(at.FullName, "Membership.sln"))) at = at.Parent ?? throw new InvalidOperationException("not below the repository");
+        while (!File.Exists(Path.Combine(at.FullName, "Membership.sln"))) at = at.Parent ?? throw new InvalidOperationException("the test directory is not inside the repository");
         return at.FullName;
     }
 

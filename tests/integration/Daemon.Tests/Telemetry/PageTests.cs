@@ -4,7 +4,7 @@ using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>The HTTP page over a real socket.</summary>
+/// <summary>Tests the HTTP endpoints for metrics and health over a real socket.</summary>
 public sealed class PageTests
 {
     [Fact]
@@ -32,7 +32,7 @@ public sealed class PageTests
         var (status, metrics) = await node.GetAsync("metrics");
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, live.Status);
-        Assert.Contains("ring thread has not answered", live.Text, StringComparison.Ordinal);
+        Assert.Contains("ring thread did not respond", live.Text, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.Status);
         Assert.Equal(HttpStatusCode.OK, status);
         Assert.Contains("\nmembership_ring_answering 0\n", metrics, StringComparison.Ordinal);

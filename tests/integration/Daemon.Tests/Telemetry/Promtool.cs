@@ -3,13 +3,13 @@ using System.Diagnostics;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>A test that needs promtool; skipped, with the way to get it, where it is missing.</summary>
+/// <summary>Marks a test that needs promtool. If promtool is not installed, the test is skipped with a message that says how to get it.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PromtoolFactAttribute : FactAttribute
 {
     public PromtoolFactAttribute()
     {
-        if (!Promtool.IsThere) Skip = "promtool is missing (Debian: package prometheus; ./test.sh unpacks it below .build/tools).";
+        if (!Promtool.IsThere) Skip = "promtool was not found. Install the Debian package prometheus, or run ./test.sh, which unpacks it into .build/tools.";
     }
 }
 
@@ -20,7 +20,7 @@ internal static class Promtool
 
     public static bool IsThere { get; } = Find();
 
-    /// <summary>Its exit code and all it says.</summary>
+    /// <summary>Runs promtool and returns its exit code and its combined standard output and standard error.</summary>
     public static async Task<(int Code, string Text)> RunAsync(string? input, params string[] arguments)
     {
         var start = new ProcessStartInfo("promtool") { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
@@ -43,7 +43,7 @@ internal static class Promtool
         }
         catch (Win32Exception)
         {
-            return false;   // there is no such program
+            return false;   // promtool is not installed
         }
     }
 }

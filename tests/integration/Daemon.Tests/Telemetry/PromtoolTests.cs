@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>What promtool says about page and rules.</summary>
+/// <summary>Validates the metrics page and the alert rules with promtool.</summary>
 [Collection(AloneCollection.Name)]
 public sealed class PromtoolTests
 {

@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>What the metrics tell of resources.</summary>
+/// <summary>Tests the metrics about resources.</summary>
 public sealed class ResourceMetricTests
 {
     internal const string Section = "resources:\n  - { name: web, type: process, command: [/bin/web] }\n";
@@ -12,7 +12,7 @@ public sealed class ResourceMetricTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
     private static readonly Instant Start = new(0);
 
-    /// <summary>Plays the keeper of a node alone: what the node gives it runs.</summary>
+    /// <summary>Acts as the keeper of a one-node cluster: reports the resource as started once the node assigns it, and waits until it is running.</summary>
     internal static async Task RunAsync(OneNode node)
     {
         node.Resources.SetKeeperStatus(true);
@@ -22,13 +22,13 @@ public sealed class ResourceMetricTests
         await UntilAsync(node, ResourceState.Running);
     }
 
-    /// <summary>A busy machine may keep the ring thread from its first answer for longer than the page waits.</summary>
+    /// <summary>Fetches the metrics page, with retries. On a busy host, the ring thread's first response may take longer than the page waits for it.</summary>
     private static async Task<string> PageAsync(OneNode node)
     {
         for (var left = 20; ; left--)
         {
             var page = (await node.GetAsync("metrics")).Text;
-            if (left == 0 || !page.StartsWith("the ring thread has never answered", StringComparison.Ordinal)) return page;
+            if (left == 0 || !page.StartsWith("the ring thread has not responded yet", StringComparison.Ordinal)) return page;
         }
     }
 
@@ -72,19 +72,19 @@ public sealed class ResourceMetricTests
         TimeSpan? Age(int seconds) => metrics.Read(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
 
         metrics.OnStateChanged(State(1), Start);
-        Assert.Null(Age(5));                                          // it was there before this daemon
+        Assert.Null(Age(5));                                          // the resource had this owner before the daemon started
         metrics.OnStateChanged(State(null), Start + TimeSpan.FromSeconds(10));
         Assert.Null(Age(11));
         metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(20));
         Assert.Equal(TimeSpan.FromSeconds(5), Age(25));
         metrics.OnStateChanged(State(null), Start + TimeSpan.FromSeconds(30));
-        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(40));   // started again where it was
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(40));   // restarted on the same node
         Assert.Equal(TimeSpan.FromSeconds(30), Age(50));
         metrics.OnStateChanged(State(1) with { IsPrimary = false }, Start + TimeSpan.FromSeconds(60));
         metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(70));
         Assert.Equal(TimeSpan.FromSeconds(60), Age(80));
         metrics.OnStateChanged(State(2) with { Resources = [] }, Start + TimeSpan.FromSeconds(90));
-        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(100));  // another one of the same name
+        metrics.OnStateChanged(State(2), Start + TimeSpan.FromSeconds(100));  // a new resource with the same name
         Assert.Equal(TimeSpan.FromSeconds(1), Age(101));
     }
 

@@ -25,7 +25,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Views;
 
-/// <summary>The services over a real Unix socket, on a ring of one node that runs in this process.</summary>
+/// <summary>Tests the membership and fault services over a real Unix socket, with a one-node ring running in the test process.</summary>
 public sealed class MembershipServiceTests : IAsyncLifetime
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -35,7 +35,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     private readonly ViewHistory _views = new();
     private readonly QuorumHistory _verdicts;
     private readonly ReceiptTable _receipts = new(16 * 1024 * 1024);
-    private StateDirectory _state = null!;   // all six set by InitializeAsync
+    private StateDirectory _state = null!;   // InitializeAsync sets all six null! fields
     private RingHost _host = null!;
     private CancellationTokenSource _leaving = null!;
     private readonly UnexpectedErrors _errors = new();
@@ -158,7 +158,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var revision = await Assert.ThrowsAsync<RpcException>(() => later.ResponseStream.MoveNext(CancellationToken.None));
 
         Assert.Equal((StatusCode.OutOfRange, StatusCode.OutOfRange), (position.StatusCode, revision.StatusCode));
-        Assert.Contains("the last is", position.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("is ahead of the last position", position.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(("POSITION_AHEAD", _log.LastPosition.ToString(System.Globalization.CultureInfo.InvariantCulture)), (RichError.From(position)?.Reason, RichError.From(position)?.Metadata["last_position"]));
     }
 
@@ -172,12 +172,12 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var first = resumed.ResponseStream.Current;
         Assert.False(await resumed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
 
-        Assert.Equal("0000000000abcdef", first.Boot);   // the reader sees that it is another life
+        Assert.Equal("0000000000abcdef", first.Boot);   // the client can see that this is another incarnation of the daemon
         var cut = Assert.Single(first.Events).Cut;
         Assert.Equal(0UL, cut.Resume);
         Assert.Contains("the daemon was restarted", cut.Reason, StringComparison.Ordinal);
-        Assert.Contains("Begin with the current view", cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(0, _api.Clients.DisconnectedAsSlow);   // nobody was slow
+        Assert.Contains("Start again from the current view", cut.Reason, StringComparison.Ordinal);
+        Assert.Equal(0, _api.Clients.DisconnectedAsSlow);   // a restart does not count as a slow-client disconnect
         using var anew = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = cut.Resume });
         Assert.NotNull((await new Received(anew).NextAsync()).View);
     }
@@ -244,7 +244,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     [Fact]
     public async Task When_the_node_leaves_every_taken_message_has_its_receipt_before_the_call_ends_with_unavailable()
     {
-        const int Messages = 4000;   // several responses, read only after the node has left
+        const int Messages = 4000;   // enough receipts for several responses, which are read only after the node has left
         var request = new Proto.MulticastRequest();
         for (var i = 0; i < Messages; i++) request.Payloads.Add(ByteString.CopyFromUtf8($"m{i}"));
         using var sending = Client.Multicast();
@@ -268,7 +268,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         await ended.WaitAsync(Limit);
 
         Assert.Equal(Messages, receipts.Count);
-        Assert.All(receipts, receipt => Assert.True(receipt.Failure.Length == 0 || receipt.Failure.StartsWith("never ordered", StringComparison.Ordinal), receipt.Failure));
+        Assert.All(receipts, receipt => Assert.True(receipt.Failure.Length == 0 || receipt.Failure.StartsWith("not sent: this node ", StringComparison.Ordinal), receipt.Failure));
         Assert.Equal((StatusCode.Unavailable, StatusCode.Unavailable), (end.StatusCode, late.StatusCode));
         Assert.Contains("Messages without a receipt were not sent", end.Status.Detail, StringComparison.Ordinal);
     }
@@ -292,7 +292,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         var large = new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[1024 * 1024]) } };
         var sending = Enumerable.Range(0, senders).Select(_ => new Sender(Enumerable.Repeat(large, Messages))).ToList();
-        var calls = sending.Select(sender => _api.Multicast(sender, sender, sender.Context)).ToList();   // each goes as far as it can before it returns
+        var calls = sending.Select(sender => _api.Multicast(sender, sender, sender.Context)).ToList();   // each call runs synchronously until it has to wait
 
         Assert.Equal(limit, _host.QueuedBytes);
         Assert.All(calls, call => Assert.False(call.IsCompleted));
@@ -328,7 +328,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 
-    /// <summary>A client of Multicast without a connection: all its requests are there at once, and it reads its receipts at once.</summary>
+    /// <summary>A fake Multicast client without a connection. All its requests are available immediately, and it reads receipts without delay.</summary>
     private sealed class Sender(IEnumerable<Proto.MulticastRequest> requests) : IAsyncStreamReader<Proto.MulticastRequest>, IServerStreamWriter<EncodedResponse>
     {
         private readonly IEnumerator<Proto.MulticastRequest> _requests = requests.GetEnumerator();
@@ -352,7 +352,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         }
     }
 
-    /// <summary>The events of a stream, one by one.</summary>
+    /// <summary>Reads the events of a Subscribe stream one at a time.</summary>
     private sealed class Received(AsyncServerStreamingCall<Proto.SubscribeResponse> call)
     {
         private readonly Queue<Proto.RingEvent> _events = new();
@@ -367,7 +367,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
             return _events.Dequeue();
         }
 
-        /// <summary>How the stream ended, or null while it goes on.</summary>
+        /// <summary>Reads one response. Returns the exception that ended the stream, or null if the stream is still open.</summary>
         public async Task<RpcException?> EndAsync()
         {
             try

@@ -5,7 +5,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Views;
 
-/// <summary>QuorumService over a real Unix socket.</summary>
+/// <summary>Tests QuorumService over a real Unix socket.</summary>
 public sealed class QuorumServiceTests
 {
     [Fact]
@@ -38,7 +38,7 @@ public sealed class QuorumServiceTests
         using var channel = daemons[0].Connect();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
-        var record = await UntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // the first view of a cluster begins by the oldest rules
+        var record = await UntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // a cluster's first view starts with the oldest protocol version
 
         var first = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var last = first;

@@ -7,15 +7,15 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Views;
 
-/// <summary>What status makes of what the ring thread and the session with the witness say.</summary>
+/// <summary>Tests how the status response is built from the ring thread's snapshot and the state of the witness session.</summary>
 public sealed class StatusReportTests
 {
     [Theory]
     [InlineData(true, true, true, Proto.ClusterState.Healthy, "")]
-    [InlineData(false, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not answer this node (why); the next failure may stop this side")]
-    [InlineData(false, true, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not answer this node (why); the next failure may stop this side")]
-    [InlineData(true, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 gives this side no votes (why); the next failure may stop this side")]
-    [InlineData(true, false, false, Proto.ClusterState.NoQuorum, "the witness 127.0.0.9:5403 gives this side no votes (why)")]
+    [InlineData(false, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
+    [InlineData(false, true, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
+    [InlineData(true, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 grants no votes to this partition (why); the next failure may cost this partition its quorum")]
+    [InlineData(true, false, false, Proto.ClusterState.NoQuorum, "the witness 127.0.0.9:5403 grants no votes to this partition (why)")]
     public async Task A_cluster_that_would_lose_its_quorum_for_want_of_the_witness_is_not_healthy(bool isConnected, bool isGranted, bool isQuorate, Proto.ClusterState state, string trouble)
     {
         await using var node = await OneNode.StartAsync(
