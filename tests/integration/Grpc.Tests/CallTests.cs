@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>The four kinds of calls and how they end, over a Unix socket and over TCP.</summary>
+/// <summary>Tests the four kinds of gRPC call (unary, server, client and duplex streaming) and how they end, over a Unix socket and TCP.</summary>
 public sealed class CallTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -112,20 +112,20 @@ public sealed class CallTests
     }
 
     [Theory]
-    [InlineData("its client has gone")]
-    [InlineData("its time was over")]
+    [InlineData("client cancelled")]
+    [InlineData("deadline expired")]
     [InlineData(ProbeService.Revoked)]
     public async Task Service_hears_of_an_answer_that_its_client_never_had(string why)
     {
         await using var server = await ProbeServer.StartAsync();
         await server.Client().UnaryAsync(new Order());
-        await server.Client().UnaryAsync(new Order());   // the first one has ended on both sides
+        await server.Client().UnaryAsync(new Order());   // ensures that the first call has ended on both the client and the server
         Assert.False(server.Service.Unheard.Task.IsCompleted);
         using var cancel = new CancellationTokenSource();
 
         var order = new Order { Text = why, Wait = why != ProbeService.Revoked, IgnoreCancel = true };
-        var call = server.Client().UnaryAsync(order, deadline: why == "its time was over" ? DateTime.UtcNow.AddMilliseconds(100) : null, cancellationToken: cancel.Token);
-        if (why == "its client has gone")
+        var call = server.Client().UnaryAsync(order, deadline: why == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null, cancellationToken: cancel.Token);
+        if (why == "client cancelled")
         {
             await server.Service.WaitReached.Task.WaitAsync(Patience);
             await cancel.CancelAsync();
@@ -218,7 +218,7 @@ public sealed class CallTests
         using var call = server.Client().Collect();
         var order = new Order { Count = 10, Status = (uint)StatusCode.OutOfRange, Detail = "enough", Payload = ByteString.CopyFrom(new byte[1000]) };
 
-        // A write that fails says no more than that the call has ended; its reply says why.
+        // A failed write only shows that the call has ended. The response carries the reason.
         await Assert.ThrowsAsync<RpcException>(async () =>
         {
             while (true) await call.RequestStream.WriteAsync(order).WaitAsync(Patience);

@@ -2,15 +2,15 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Runs a script of Interop, which prints a line for each case that went well.</summary>
+/// <summary>Runs a third-party gRPC client script from the Interop folder. A script prints one "ok" line for each case that passes.</summary>
 internal static class ForeignCases
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Where the proto files are.</summary>
+    /// <summary>The directory that contains the proto files.</summary>
     public static string Protos => Path.Combine(AppContext.BaseDirectory, "Protos");
 
-    /// <summary>Runs it and has it pass all its cases.</summary>
+    /// <summary>Runs a script and asserts that it exits with code 0 and passes the expected number of cases.</summary>
     public static async Task PassAsync(int cases, Foreign foreign, string script, params string[] arguments)
     {
         using var client = ForeignProgram.Start(foreign, script, arguments);
@@ -21,6 +21,6 @@ internal static class ForeignCases
 
         string said = await output + await errors;
         int passed = said.Split('\n').Count(line => line.StartsWith("ok ", StringComparison.Ordinal));
-        Assert.True(client.ExitCode == 0 && passed == cases, $"{passed} of {cases} cases, exit code {client.ExitCode}:\n{said}");
+        Assert.True(client.ExitCode == 0 && passed == cases, $"{passed} of {cases} cases passed, exit code {client.ExitCode}:\n{said}");
     }
 }

@@ -4,18 +4,18 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Clients nobody here wrote use the API of a real daemon: status, views, a group, what is denied, what does not exist.</summary>
+/// <summary>Tests a real daemon's API with third-party gRPC clients: status, views, a group session, a denied call and an unknown group.</summary>
 public sealed class ForeignDaemonTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int Cases = 13;
-    private const string Nobody = "65534";   // whoever runs the daemon may do everything on its socket
+    private const string Nobody = "65534";   // the user that runs the daemon has full access to its socket, so use another one
     private const string Oneself = "-";
     private readonly LoopbackCluster _cluster = new(nodes: 1, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\", \"others\"] } }\n");
 
     public Task InitializeAsync()
     {
         _cluster.MakeCertificates();
-        File.SetUnixFileMode(_cluster.Folder, File.GetUnixFileMode(_cluster.Folder) | UnixFileMode.OtherExecute);   // to its socket
+        File.SetUnixFileMode(_cluster.Folder, File.GetUnixFileMode(_cluster.Folder) | UnixFileMode.OtherExecute);   // lets other users reach the daemon's socket
         return _cluster.StartAllAsync();
     }
 

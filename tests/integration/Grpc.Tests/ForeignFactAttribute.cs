@@ -4,14 +4,14 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>A foreign implementation of gRPC these tests know how to run.</summary>
+/// <summary>A third-party gRPC implementation that the interoperability tests can run.</summary>
 public enum Foreign
 {
     Grpcio,
     GrpcJs,
 }
 
-/// <summary>A test that needs a foreign implementation; skipped, with the way to get it, where it is not installed.</summary>
+/// <summary>Marks a test that needs a third-party gRPC implementation. If that is missing, the test is skipped with installation instructions.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public class ForeignFactAttribute : FactAttribute
 {
@@ -21,30 +21,30 @@ public class ForeignFactAttribute : FactAttribute
     }
 }
 
-/// <summary>The same where the foreign program has to be another user than the one that runs the tests.</summary>
+/// <summary>Marks a test that runs a third-party gRPC client as a different user than the test process. This requires root.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ForeignUserFactAttribute : ForeignFactAttribute
 {
     public ForeignUserFactAttribute(Foreign foreign)
         : base(foreign)
     {
-        if (!Environment.IsPrivilegedProcess) Skip ??= "Only root can become another user.";
+        if (!Environment.IsPrivilegedProcess) Skip ??= "Only root can switch to another user.";
     }
 }
 
-/// <summary>Finds and runs the interpreters of foreign implementations.</summary>
+/// <summary>Finds and starts the interpreter (Python or Node.js) for a third-party gRPC implementation.</summary>
 internal static class ForeignProgram
 {
-    /// <summary>Where test.sh restores the packages of Interop/package.json, below the repository's root.</summary>
+    /// <summary>The directory, relative to the repository root, into which test.sh installs the packages of Interop/package.json.</summary>
     private const string NodeModules = ".build/interop/node_modules";
 
     public static string HowToInstall(Foreign foreign) => foreign is Foreign.Grpcio
         ? "Python's grpcio is not installed (Debian: apt-get install python3-grpcio)."
-        : "grpc-js is not installed (test.sh does it; or: npm ci in a copy of tests/integration/Grpc.Tests/Interop, then set NODE_PATH to its node_modules).";
+        : "grpc-js is not installed (test.sh installs it; alternatively run npm ci in a copy of tests/integration/Grpc.Tests/Interop, then set NODE_PATH to its node_modules).";
 
     private static readonly System.Collections.Concurrent.ConcurrentDictionary<Foreign, string?> Found = new();
 
-    /// <summary>The program, or null where it or its gRPC is missing; looked for once.</summary>
+    /// <summary>Returns the interpreter, or null if the interpreter or its gRPC package is missing. The result is cached.</summary>
     public static string? Find(Foreign foreign) => Found.GetOrAdd(foreign, Look);
 
     private static string? Look(Foreign foreign)
@@ -86,7 +86,7 @@ internal static class ForeignProgram
         }
         catch (Win32Exception)
         {
-            return false;   // there is no such program
+            return false;   // the program is not installed
         }
     }
 

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Requests no gRPC library would send, on one connection with a call that must not notice.</summary>
+/// <summary>Sends requests that no gRPC library would send, and checks that a healthy call on the same connection is unaffected.</summary>
 public sealed class HostileTests
 {
     private const int Seed = 20_240_611;
@@ -16,19 +16,19 @@ public sealed class HostileTests
 
     public static TheoryData<string, byte[], StatusCode> BadBodies => new()
     {
-        { "nothing at all", [], StatusCode.Internal },
+        { "an empty body", [], StatusCode.Internal },
         { "half a frame header", [0, 0, 0], StatusCode.Internal },
-        { "a frame that ends early", [0, 0, 0, 0, 9, 1, 2, 3], StatusCode.Internal },
+        { "a truncated frame", [0, 0, 0, 0, 9, 1, 2, 3], StatusCode.Internal },
         { "a frame of 4 GiB", [0, 255, 255, 255, 255, 1], StatusCode.Unknown },
         { "a frame above the limit", Frame(0, new byte[(4 << 20) + 1]), StatusCode.ResourceExhausted },
         { "unknown flags", Frame(7, [1, 2]), StatusCode.Unknown },
-        { "compressed, with nothing said about how", Frame(1, [1, 2]), StatusCode.Internal },
-        { "no protobuf", Frame(0, [255, 255, 255, 255, 255]), StatusCode.Unknown },
-        { "two requests where there is one", [.. Frame(0, []), .. Frame(0, [])], StatusCode.Internal },
+        { "a compressed frame without grpc-encoding", Frame(1, [1, 2]), StatusCode.Internal },
+        { "invalid protobuf", Frame(0, [255, 255, 255, 255, 255]), StatusCode.Unknown },
+        { "two requests in a unary call", [.. Frame(0, []), .. Frame(0, [])], StatusCode.Internal },
     };
 
     [Theory]
-    [MemberData(nameof(BadBodies), DisableDiscoveryEnumeration = true)]   // the discovery would write 4 MiB out as text, which takes it 3 GiB and a minute
+    [MemberData(nameof(BadBodies), DisableDiscoveryEnumeration = true)]   // test discovery would serialize 4 MiB as text, which takes 3 GiB and a minute
     public async Task Bad_bodies_get_their_status_and_the_calls_beside_them_live_on(string what, byte[] body, StatusCode expected)
     {
         await using var server = await ProbeServer.StartAsync();
@@ -113,10 +113,10 @@ public sealed class HostileTests
         await neighbour.CheckAsync();
     }
 
-    // A good request, damaged: cut, a bit turned over, bytes put in, or nothing but noise.
+    // Generates a corrupted request: truncated, with a flipped header bit, with an extra frame, or just random bytes.
     private static byte[] Draw(Random random)
     {
-        // Nothing here may ask the probe to wait: field 8 would.
+        // The request must never set field 8, which makes the probe service wait.
         byte[] body = Frame(0, [10, 3, 97, 98, 99, 24, 7]);
         switch (random.Next(4))
         {
@@ -141,7 +141,7 @@ public sealed class HostileTests
         return frame;
     }
 
-    /// <summary>One HTTP/2 connection with a good conversation on it, and whatever is sent beside it.</summary>
+    /// <summary>One HTTP/2 connection that carries a healthy duplex call, alongside which a test sends raw requests.</summary>
     private sealed class Neighbour : IDisposable
     {
         private readonly ProbeServer _server;
@@ -166,7 +166,7 @@ public sealed class HostileTests
             return neighbour;
         }
 
-        /// <summary>The conversation goes on, on the connection it began on.</summary>
+        /// <summary>Asserts that the healthy call still works on its original connection.</summary>
         public async Task CheckAsync()
         {
             var text = $"{++_said}";

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Against implementations nobody here wrote.</summary>
+/// <summary>Tests interoperability with third-party gRPC implementations (Python's grpcio and grpc-js).</summary>
 public sealed class InteropTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

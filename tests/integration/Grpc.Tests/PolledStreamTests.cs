@@ -36,7 +36,7 @@ public sealed class PolledStreamTests : IDisposable
         {
             int count = await _stream.ReadAsync(buffer).AsTask().WaitAsync(Patience);
             seen.Write(buffer, 0, count);
-            if (seen.Length % 2 == 0) await Task.Yield();   // the next read is asked for on another thread
+            if (seen.Length % 2 == 0) await Task.Yield();   // issues the next read from another thread
         }
 
         Assert.Equal(sent.Length, await sending);
@@ -71,7 +71,7 @@ public sealed class PolledStreamTests : IDisposable
 
         await _stream.DisposeAsync();
 
-        await Task.WhenAny(waiting).WaitAsync(Patience);   // with an error or as at the end of the stream
+        await Task.WhenAny(waiting).WaitAsync(Patience);   // the read may either fail or report the end of the stream
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => Assert.Fail($"{await _stream.ReadAsync(new byte[8])} bytes were read"));
         Assert.Equal(0, await _far.ReceiveAsync(new byte[8]).WaitAsync(Patience));
     }

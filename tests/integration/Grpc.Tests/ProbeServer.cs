@@ -9,7 +9,7 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>A server with the probe service on a Unix socket and a TCP port of its own, and stubs for it.</summary>
+/// <summary>A test server that hosts <see cref="ProbeService"/> on its own Unix socket and TCP ports, and creates clients for it.</summary>
 internal sealed class ProbeServer : IAsyncDisposable
 {
     private readonly GrpcServer _server;
@@ -34,7 +34,7 @@ internal sealed class ProbeServer : IAsyncDisposable
 
     public Uri TlsAddress => new(_server.Addresses.Single(address => address.StartsWith("https:", StringComparison.Ordinal)));
 
-    /// <summary>A client's certificate that the server believes, its key, and the authority of the server.</summary>
+    /// <summary>A client certificate that the server trusts, its key, and the certificate authority that issued the server's certificate.</summary>
     public TlsFiles ClientFiles { get; }
 
     public static Task<ProbeServer> StartAsync(ProbeService service) => StartAsync(service, null, null);
@@ -116,7 +116,7 @@ internal sealed class ProbeServer : IAsyncDisposable
     private static string SocketIn(string directory) => Path.Combine(directory, "api.sock");
 }
 
-/// <summary>How a test reaches its server.</summary>
+/// <summary>The transport over which a test connects to its server.</summary>
 public enum Transport
 {
     Unix,

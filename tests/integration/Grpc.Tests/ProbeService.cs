@@ -7,20 +7,20 @@ namespace Membership.Grpc.Tests;
 
 internal class ProbeService : Probe.ProbeBase
 {
-    /// <summary>Text of an order that ends a talk while its next request is being read.</summary>
+    /// <summary>The request text that makes the duplex handler exit while its read of the next request is still pending.</summary>
     public const string LeaveReading = "leave reading";
 
-    /// <summary>Text of an order whose caller may not make it any more when it is done.</summary>
+    /// <summary>The request text that makes the service revoke the caller's authorization after it has handled the request.</summary>
     public const string Revoked = "revoked";
 
     public const string DetailsKey = "grpc-status-details-bin";
 
     private readonly TaskCompletionSource _cancelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Ends when the server has cancelled a call that waited.</summary>
+    /// <summary>Completes when the server has cancelled a call that was waiting.</summary>
     public Task Cancelled => _cancelled.Task;
 
-    /// <summary>Ends when the server knows of a single call that its client never had the answer.</summary>
+    /// <summary>Completes when the server detects that the response to a unary call did not reach the client.</summary>
     public TaskCompletionSource Unheard { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public TaskCompletionSource WaitReached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>What a server owes its operator: limits, authorisation, sockets, an orderly stop.</summary>
+/// <summary>Tests the gRPC server's size limits, authorization, socket handling and graceful shutdown.</summary>
 public sealed class ServerTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -72,12 +72,12 @@ public sealed class ServerTests
         service.SingleMayEnd.SetResult();
 
         Assert.Equal("finished", (await single.ResponseAsync.WaitAsync(Patience)).Text);
-        await stopped.WaitAsync(Patience);   // although nobody reads the streams
+        await stopped.WaitAsync(Patience);   // completes although no client reads the streams
         var streamEnd = await Assert.ThrowsAsync<RpcException>(() => stream.ResponseStream.MoveNext(CancellationToken.None));
         var talkEnd = await Assert.ThrowsAsync<RpcException>(() => talk.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(streamEnd.StatusCode == StatusCode.Unavailable, streamEnd.ToString());
         Assert.True(talkEnd.StatusCode == StatusCode.Unavailable, talkEnd.ToString());
-        Assert.Contains("being stopped", streamEnd.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("shutting down", streamEnd.Status.Detail, StringComparison.Ordinal);
         var later = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(new Order()));
         Assert.Equal(StatusCode.Unavailable, later.StatusCode);
     }
@@ -187,7 +187,7 @@ public sealed class ServerTests
         Assert.Null(kestrel.Limits.MaxRequestBodySize);
     }
 
-    /// <summary>With Kestrel's default the connection dies after 5.3 s of silence; the number is real time and cannot be made shorter.</summary>
+    /// <summary>With Kestrel's default minimum data rate, the connection is closed after 5.3 s of silence. That is real time, so the test cannot wait less.</summary>
     [Fact]
     public async Task Client_stream_may_be_silent_for_longer_than_kestrels_patience()
     {
@@ -207,7 +207,7 @@ public sealed class ServerTests
     {
         string directory = Directory.CreateTempSubdirectory("grpc-").FullName;
         string path = Path.Combine(directory, "api.sock");
-        // Bound, but without a listener: what a dead server leaves behind. (Disposing it would remove the file.)
+        // A crashed server leaves a socket that is bound but has no listener. Disposing this socket would remove the file.
         using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         dead.Bind(new UnixDomainSocketEndPoint(path));
 
@@ -232,7 +232,7 @@ public sealed class ServerTests
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, UnixPeer.OwnUserId, 0), []);
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [stranger]);
 
-        Assert.Contains($"User {stranger}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [])).Message, StringComparison.Ordinal);
+        Assert.Contains($"runs as user {stranger}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [])).Message, StringComparison.Ordinal);
         Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", null, []));
     }
 
@@ -258,7 +258,7 @@ public sealed class ServerTests
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await new Probe.ProbeClient(channel).UnaryAsync(new Order()));
 
-        Assert.Equal((StatusCode.Unavailable, $"Nobody listens at {path}: the daemon has ended, or is just starting."), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal((StatusCode.Unavailable, $"Connection refused at {path}: the daemon has stopped or is still starting."), (failure.StatusCode, failure.Status.Detail));
     }
 
     [Fact]
@@ -289,15 +289,15 @@ public sealed class ServerTests
             await now.CancelAsync();
             await server.Server.StopAsync(now.Token);
 
-            var failure = await writes;   // and not whatever the connection threw
+            var failure = await writes;   // an RpcException, not the connection's own exception
             Assert.True(failure.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled, failure.ToString());
         }
     }
 
-    /// <summary>Takes its time to end.</summary>
+    /// <summary>A probe service whose handlers are slow to finish.</summary>
     private sealed class SlowService : ProbeService
     {
-        /// <summary>What a handler still has to do when its stream is to end.</summary>
+        /// <summary>How long the duplex handler spends on cleanup after its stream has been cancelled.</summary>
         private static readonly TimeSpan CleaningUp = TimeSpan.FromMilliseconds(300);
 
         public TaskCompletionSource SingleBegan { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -327,7 +327,7 @@ public sealed class ServerTests
         }
     }
 
-    /// <summary>Sends until its client's window is full, and on.</summary>
+    /// <summary>A probe service that keeps writing replies, even after the client's flow-control window is full.</summary>
     private sealed class FloodingService(bool withToken) : ProbeService
     {
         public TaskCompletionSource<ServerCallContext> Blocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

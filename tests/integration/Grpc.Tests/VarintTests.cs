@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Numbers as Google's library writes and reads them, wherever they lie.</summary>
+/// <summary>Checks that varints are written and read as Google's protobuf library does it, however much buffer space follows them.</summary>
 public sealed class VarintTests
 {
-    /// <summary>Around each length, and with all bits in turn.</summary>
+    /// <summary>Test values around every power of two, which cover each encoded length and each bit.</summary>
     private static IEnumerable<ulong> Numbers => Enumerable.Range(0, 64).Select(static bit => 1UL << bit).SelectMany(static power => new[] { power - 1, power, power + 1, power | (power >> 3), 0UL - power });
 
     [Fact]

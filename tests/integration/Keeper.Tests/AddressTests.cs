@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type ip, seen from a neighbour.</summary>
+/// <summary>Tests virtual IPs (resource type <c>ip</c>) as seen from another host on the same link.</summary>
 public class AddressTests
 {
     private const string Old = TwoHosts.Old;
@@ -22,7 +22,7 @@ public class AddressTests
 
         await daemon.StartAddressAsync(1, address);
         await daemon.RunsAsync(1);
-        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(address));
+        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.Answers(address));
         await daemon.StopAsync("web-ip", 1);
         await daemon.StoppedAsync(1);
 
@@ -40,16 +40,16 @@ public class AddressTests
         await using var daemon = await keeper.GreetAsync();
         await daemon.StartAddressAsync(1, address);
         await daemon.RunsAsync(1);
-        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(address));
+        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.Answers(address));
 
-        // Frozen only after the kernel knows the shorter lease.
+        // Freeze the keeper only after it has passed the shorter lease to the kernel.
         keeper.Grant(TimeSpan.FromSeconds(3));
-        await Eventually.HoldsAsync("the guard renewed", Deadline, () => !network.Run("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the nftables guard be renewed", Deadline, () => !network.Run("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
         Native.Signal(keeper.Id, Native.SignalStop);
         try
         {
-            await Eventually.HoldsAsync("the lease end", Deadline, () => LeasePage.Now > keeper.Lease.Read());
-            await Eventually.HoldsAsync("silence", TimeSpan.FromSeconds(1), () => !network.Answers(address));
+            await Eventually.HoldsAsync("the lease expire", Deadline, () => LeasePage.Now > keeper.Lease.Read());
+            await Eventually.HoldsAsync("the virtual IP stop responding", TimeSpan.FromSeconds(1), () => !network.Answers(address));
             Assert.Contains(address, network.Ip(1, "address"), StringComparison.Ordinal);
         }
         finally
@@ -97,7 +97,7 @@ public class AddressTests
         await daemon.StartAddressAsync(1, address);
 
         string Known() => network.Ip(2, "neighbour", "show", plain);
-        await Eventually.HoldsAsync("the neighbour learn", Deadline, () => Known().Contains(hardware, StringComparison.Ordinal), Known);
+        await Eventually.HoldsAsync("the neighbour learn the new MAC address", Deadline, () => Known().Contains(hardware, StringComparison.Ordinal), Known);
     }
 
     [NetworkTheory]
@@ -112,8 +112,8 @@ public class AddressTests
         await daemon.RunsAsync(1);
 
         network.Run("nft", "flush", "ruleset");
-        await Eventually.HoldsAsync("a guard", Deadline, () => network.Run("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
-        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(address));
+        await Eventually.HoldsAsync("the nftables guard be restored", Deadline, () => network.Run("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.Answers(address));
 
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
         Assert.Contains("flush ruleset", keeper.Log, StringComparison.Ordinal);
@@ -133,7 +133,7 @@ public class AddressTests
 
         await keeper.KillKeeperAsync();
 
-        await Eventually.HoldsAsync("the lease end", Deadline, () => LeasePage.Now > keeper.Lease.Read());
+        await Eventually.HoldsAsync("the lease expire", Deadline, () => LeasePage.Now > keeper.Lease.Read());
         Assert.True(network.Has(address));
         Assert.False(network.Answers(address));
         await keeper.StartKeeperAsync();
@@ -153,8 +153,8 @@ public class AddressTests
 
         network.Ip(1, "address", "delete", address, "dev", "l0");
 
-        await Eventually.HoldsAsync("it answer again", Deadline, () => network.Answers(address));
-        await Eventually.HoldsAsync("the keeper say why", Deadline, () => keeper.Log.Contains("somebody had removed it from l0", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the virtual IP respond again", Deadline, () => network.Answers(address));
+        await Eventually.HoldsAsync("the keeper log the cause", Deadline, () => keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
         await daemon.StopAsync("web-ip", 1);
         await daemon.StoppedAsync(1);
@@ -167,7 +167,7 @@ public class AddressTests
         using var network = new TwoHosts();
         await using var keeper = await KeeperRun.StartAsync(network.Keeper);
         await using var daemon = await keeper.GreetAsync();
-        string[] addresses = ["192.0.2.10/24", "192.0.2.11/24"];   // the host has none of its own there
+        string[] addresses = ["192.0.2.10/24", "192.0.2.11/24"];   // the host has no address of its own in this subnet
         foreach (var (address, hold) in addresses.Zip(new ulong[] { 1, 2 }))
         {
             await daemon.StartAsync($"ip{hold}", hold, $$"""{"address":"{{address}}","interface":"l0"}""", type: "ip");
@@ -178,7 +178,7 @@ public class AddressTests
         await daemon.StoppedAsync(1);
 
         Assert.True(network.Has(addresses[1]));
-        Assert.DoesNotContain("put back", keeper.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("another program removed it", keeper.Log, StringComparison.Ordinal);
     }
 
     [NetworkFact]
@@ -195,10 +195,10 @@ public class AddressTests
         string Route() => network.Ip(1, "-6", "route", "get", "fd98::2");
         Assert.Contains("src fd98::1 ", Route(), StringComparison.Ordinal);
         await keeper.KillKeeperAsync();
-        network.Ip(1, "address", "change", New, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");   // as an earlier version added it
+        network.Ip(1, "address", "change", New, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");   // an earlier version added the address with these lifetimes
         Assert.Contains("src fd98::100 ", Route(), StringComparison.Ordinal);
         await keeper.StartKeeperAsync();
-        await Eventually.HoldsAsync("the host's own address", Deadline, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal), Route);
+        await Eventually.HoldsAsync("the route use the host's own source address", Deadline, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal), Route);
     }
 
     [NetworkFact]
@@ -211,7 +211,7 @@ public class AddressTests
         void MakeCard() => network.Ip(1, "link", "add", "link", "l0", "name", "l0.5", "up", "type", "macvlan");
 
         await daemon.StartAddressAsync(1, Address, "l0.5");
-        Assert.Contains("there is no interface l0.5", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("network interface l0.5 not found", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
         MakeCard();
         await daemon.SeeAsync<KeeperEvent.PrerequisitesRestored>(static told => told.Hold == 1);
         await daemon.StartAddressAsync(2, Address, "l0.5");
@@ -251,7 +251,7 @@ public class AddressTests
 
     [NetworkTheory]
     [InlineData("10.98.0.1/24", "already")]
-    [InlineData("10.98.0.100/33", "is no address")]
+    [InlineData("10.98.0.100/33", "is not a valid IP address")]
     [InlineData("192.0.2.1/24", "no route")]
     [InlineData("192.0.2.1", "no route")]
     public async Task An_address_that_cannot_be_served_is_refused(string address, string reason)

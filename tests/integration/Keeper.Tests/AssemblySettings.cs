@@ -1,2 +1,2 @@
-// Each test runs programs with deadlines of their own, and other projects measure real daemons at the same time: one after the other.
+// The tests run sequentially, because each starts processes with their own deadlines while other test projects time real daemons.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]

@@ -8,7 +8,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Commands under a lock, with this test in the place of <c>mbr lock run</c>.</summary>
+/// <summary>Tests how the keeper supervises commands that run under a lock. The test plays the role of <c>mbr lock run</c>.</summary>
 public sealed class CommandTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -46,7 +46,7 @@ public sealed class CommandTests : IDisposable
         await connection.ConnectAsync(listener.LocalEndPoint!);
         using var daemon = await listener.AcceptAsync();
         using var socket = HandOver(keeper, _group!.KillFile, (int)connection.Handle);
-        connection.Dispose();   // the keeper has it still, so the other end hears nothing
+        connection.Dispose();   // the keeper still holds the descriptor, so the peer does not see a close
 
         Assert.Equal(0, await daemon.ReceiveAsync(new byte[1]).WaitAsync(Deadline));
 
@@ -63,7 +63,7 @@ public sealed class CommandTests : IDisposable
 
         using var refused = HandOver(keeper, other);
 
-        Assert.Equal(0, await refused.ReceiveAsync(new byte[1]).WaitAsync(Deadline));   // closed at once
+        Assert.Equal(0, await refused.ReceiveAsync(new byte[1]).WaitAsync(Deadline));   // the keeper closes the connection immediately
         Assert.True(_group!.IsPopulated);
         Assert.Empty(await File.ReadAllTextAsync(other));
     }
@@ -77,14 +77,14 @@ public sealed class CommandTests : IDisposable
         _time.Dispose();
     }
 
-    /// <summary>Two processes, one of them without a parent in a session of its own.</summary>
+    /// <summary>Starts two processes in the cgroup. One of them is orphaned and runs in its own session.</summary>
     private async Task RunAsync()
     {
         using var process = Process.Start("/bin/sh", ["-c", $"echo $$ > {_group!.Path}/cgroup.procs; setsid -f sleep 300; exec sleep 300"]);
         await Eventually.HoldsAsync("two processes", Deadline, () => _group.ListProcessIds().Count == 2);
     }
 
-    private Task EndsAsync() => Eventually.HoldsAsync("the group end", Deadline, () => !Directory.Exists(_group!.Path));
+    private Task EndsAsync() => Eventually.HoldsAsync("the cgroup be removed", Deadline, () => !Directory.Exists(_group!.Path));
 
     private Socket HandOver(KeeperRun keeper, string killFile, params int[] connections)
     {

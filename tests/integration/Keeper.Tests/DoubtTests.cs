@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Services that do not say how they are, or say what is not so.</summary>
+/// <summary>Tests services whose status query hangs or reports a wrong state.</summary>
 public class DoubtTests
 {
     private const string Unit = "web.service";
@@ -27,11 +27,11 @@ public class DoubtTests
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
         var trouble = await daemon.SeeAsync<KeeperEvent.Troubled>();
-        Assert.Equal((HeldResourceProblem.Unknown, $"script {script} did not say within 1000 ms how it is"), (trouble.Trouble, trouble.Reason));
+        Assert.Equal((HeldResourceProblem.Unknown, $"script {script} did not respond to a status query within 1000 ms"), (trouble.Trouble, trouble.Reason));
         File.Delete($"{script}.hangs");
-        await Eventually.HoldsAsync("it run again", Deadline, () => daemon.Told.OfType<KeeperEvent.Running>().Count() == 2);
+        await Eventually.HoldsAsync("the resource be reported as running again", Deadline, () => daemon.Told.OfType<KeeperEvent.Running>().Count() == 2);
 
-        // Stopped it cannot be either, as long as nobody knows whether something of it is left.
+        // The stop cannot complete either while it is unknown whether any part of the service still runs.
         await File.WriteAllTextAsync($"{script}.hangs", "");
         await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldResourceProblem.Stopping);
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
@@ -48,7 +48,7 @@ public class DoubtTests
         await daemon.StartAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.RunsAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("the keeper see it", Deadline, () => keeper.Log.Contains("did not say within", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper log the status timeout", Deadline, () => keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
         File.Delete($"{script}.hangs");
 
         await daemon.StopAsync("web", 1);
@@ -72,7 +72,7 @@ public class DoubtTests
 
         Assert.Equal(0, systemd.Say("restart", Unit).Code);
         await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Trouble == HeldResourceProblem.Starting);
-        await Eventually.HoldsAsync("it run again", Deadline, () => daemon.Told[^1] is KeeperEvent.Running);
+        await Eventually.HoldsAsync("the resource be reported as running again", Deadline, () => daemon.Told[^1] is KeeperEvent.Running);
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
     }
 
@@ -102,7 +102,7 @@ public class DoubtTests
 
         await daemon.StartAsync("old", 1, """{"script":"old"}""", type: "script");
 
-        Assert.Contains("its unit old.service is masked on this machine, and scripts of init.d do nothing then. Type: systemctl unmask old.service", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("its unit old.service is masked on this node, so its init.d script does nothing. Run: systemctl unmask old.service", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.Empty(await daemon.LookAsync(1, new KeeperCommand.AddScanTarget("old", "script", """{"script":"old"}""")));
     }
 
@@ -131,7 +131,7 @@ public class DoubtTests
         Assert.Empty(keeper.Marked());
     }
 
-    // Another machine would mount it too.
+    // If the keeper reported the disk as stopped, another node would mount it too.
     [SystemdFact]
     public async Task A_disk_whose_script_is_masked_while_it_is_mounted_is_held_until_the_script_can_stop_it()
     {
@@ -152,7 +152,7 @@ public class DoubtTests
 
         Assert.Equal(0, systemd.Say("mask", "--runtime", "disk").Code);
         await daemon.StopAsync("disk", 1);
-        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Reason.Contains("Type: systemctl unmask disk.service", StringComparison.Ordinal));
+        await daemon.SeeAsync<KeeperEvent.Troubled>(static told => told.Reason.Contains("Run: systemctl unmask disk.service", StringComparison.Ordinal));
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
 
         Assert.Equal(0, systemd.Say("unmask", "--runtime", "disk").Code);

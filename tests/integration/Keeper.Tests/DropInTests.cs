@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>What systemd is told about units that the cluster has.</summary>
+/// <summary>Tests the systemd drop-ins that the keeper writes for units that the cluster manages.</summary>
 public class DropInTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -22,18 +22,18 @@ public class DropInTests
         string Restarts(string unit) => systemd.Say("show", "--property=Restart", "--value", unit).Output.Trim();
 
         await daemon.LookAsync(1, Db);
-        await Eventually.HoldsAsync("systemd know", Deadline, () => Restarts("db") == "no", () => keeper.Log);
+        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => Restarts("db") == "no", () => keeper.Log);
         Assert.Equal("always", Restarts("other"));
         Assert.Equal(
             [
-                new ScanWarning("db", "starts-by-itself", "unit db.service is started at boot, where only the cluster may start it", "systemctl disable db.service"),
-                new ScanWarning("db", "starts-by-itself", "unit db.service is started by db.timer too, where only the cluster may start it", "systemctl disable --now db.timer"),
+                new ScanWarning("db", "starts-by-itself", "unit db.service is enabled to start at boot, but only the cluster may start it", "systemctl disable db.service"),
+                new ScanWarning("db", "starts-by-itself", "unit db.service is also triggered by db.timer, but only the cluster may start it", "systemctl disable --now db.timer"),
             ],
             daemon.Told.OfType<KeeperEvent.ScanResult>().Single().Remarks!);
 
-        // It is the machine's own again when it is missing in two looks.
+        // The keeper removes the drop-in once the unit has been absent from two scans.
         var number = 1UL;
-        await Eventually.HoldsAsync("systemd forget it", Deadline, async () =>
+        await Eventually.HoldsAsync("systemd unload the drop-in", Deadline, async () =>
         {
             await daemon.LookAsync(++number);
             return Restarts("db") == "always";
@@ -51,7 +51,7 @@ public class DropInTests
         systemd.Describe("membershipd.service", Service);
         systemd.Describe("web.service", Service);
         systemd.Describe(@"my\x2dapp.service", $"[Unit]\nAfter=multi-user.target\n{Service}");
-        systemd.Describe("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // ordered after it only implicitly
+        systemd.Describe("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // the target is ordered after the daemon only implicitly
         Assert.Equal(0, systemd.Say("start", "multi-user.target").Code);
         await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
         await using var daemon = await keeper.GreetAsync();
@@ -86,10 +86,10 @@ public class DropInTests
         await daemon.StartAsync(Db.Name, 1, Db.Settings, type: Db.Type);
         await daemon.RunsAsync(1);
         await daemon.LookAsync(1);
-        await Eventually.HoldsAsync("systemd know", Deadline, () => systemd.Say("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => systemd.Say("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
 
         Assert.Equal(0, systemd.Say("stop", "--no-block", "all.target").Code);
-        await Eventually.HoldsAsync("the daemon be asked to end", Deadline, () => systemd.Say("is-active", "membershipd").Output.Trim() == "deactivating");
+        await Eventually.HoldsAsync("the daemon's unit begin to stop", Deadline, () => systemd.Say("is-active", "membershipd").Output.Trim() == "deactivating");
         Assert.Equal("active", systemd.Say("is-active", "db").Output.Trim());
 
         await daemon.StopAsync("db", 1);

@@ -3,7 +3,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Who belongs to a start.</summary>
+/// <summary>Tests how the keeper identifies the processes that belong to one start of a resource.</summary>
 public class FamilyTests
 {
     private const int Looks = 500;

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>What a fence agent receives, and what is reported of its output.</summary>
+/// <summary>Tests the input that the keeper passes to a fence agent, and how it reports the agent's output.</summary>
 public class FenceAgentTests
 {
     private const string Warning = """
@@ -32,23 +32,23 @@ public class FenceAgentTests
 
         Assert.Contains("community=it's-private", await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
         Assert.EndsWith(
-            "said: hexadecimal_kg=(secret) username=ha community=(secret) action=status -c '(secret)' -X '(secret)' ?c=(secret)",
+            "printed: hexadecimal_kg=(secret) username=ha community=(secret) action=status -c '(secret)' -X '(secret)' ?c=(secret)",
             answer.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain("private", keeper.Log, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("echo Status: OFF; exit 2", PowerState.Off, "agent says off")]
-    [InlineData("echo Status: ON", PowerState.On, "agent says on")]
+    [InlineData("echo Status: OFF; exit 2", PowerState.Off, "agent reports power off")]
+    [InlineData("echo Status: ON", PowerState.On, "agent reports power on")]
     [InlineData("exit 2", PowerState.Unknown,
-        "did not print the line \"Status: OFF\", which is required: its status ended with exit code 2")]
-    [InlineData("exit 0", PowerState.On, "printed no \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
-    [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": off needs exit code 2")]
-    [InlineData($"echo Connection refused\n{Warning}\nexit 1", PowerState.Unknown, "exit code 1 and said: Connection refused")]
+        "did not print the required line \"Status: OFF\": the status query exited with code 2")]
+    [InlineData("exit 0", PowerState.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
+    [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": power off must be reported with exit code 2")]
+    [InlineData($"echo Connection refused\n{Warning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
     public async Task The_answer_names_what_the_agent_did_wrong(string script, PowerState state, string ending)
     {
         await using var keeper = await KeeperRun.StartAsync();
-        // Masking must not hide the status line from the keeper.
+        // Masking a secret whose value is "OFF" must not hide the status line from the keeper.
         string[] secrets = state == PowerState.Off ? ["community"] : [];
         var device = Device(await AgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = secrets };
 
@@ -59,8 +59,8 @@ public class FenceAgentTests
     }
 
     [Theory]
-    [InlineData("lanplus", "raise it or set cipher: 3 or 17)")]
-    [InlineData("cipher", "raise it)")]
+    [InlineData("lanplus", "increase it or set cipher: 3 or 17)")]
+    [InlineData("cipher", "increase it)")]
     public async Task A_timeout_names_its_remedies_and_quotes_no_python_warning(string parameter, string remedy)
     {
         await using var keeper = await KeeperRun.StartAsync();
@@ -68,7 +68,7 @@ public class FenceAgentTests
 
         var answer = await RunAsync(keeper, PowerAction.Status, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
 
-        Assert.EndsWith($"timed out (off_within is 1s; if the device is only slow, {remedy}", answer.Reason, StringComparison.Ordinal);
+        Assert.EndsWith($"timed out (off_within is 1s; if the device is just slow, {remedy}", answer.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public class FenceAgentTests
 
         var answer = await RunAsync(keeper, PowerAction.Off, Device(agent) with { Refusal = "it is shared" });
 
-        Assert.Equal((PowerState.Unknown, "agent cannot be asked: it is shared"), (answer.State, answer.Reason));
+        Assert.Equal((PowerState.Unknown, "agent cannot be queried: it is shared"), (answer.State, answer.Reason));
         Assert.False(File.Exists($"{keeper.Directory}/ran"));
     }
 

@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A keeper whose directory takes nothing more.</summary>
+/// <summary>Tests a keeper whose directory is on a full file system.</summary>
 public class FullDiskTests
 {
     private const string Size = "256k";
@@ -53,7 +53,7 @@ public class FullDiskTests
 
         await daemon.StartScriptAsync("loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
 
-        await Eventually.HoldsAsync("the program print all", Deadline, () => new FileInfo(done).Length > 0);
+        await Eventually.HoldsAsync("the process finish printing", Deadline, () => new FileInfo(done).Length > 0);
         File.Delete(done);
     }
 

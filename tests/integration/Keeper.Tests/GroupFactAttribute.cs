@@ -2,15 +2,15 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A test that needs groups of the kernel (cgroup v2); where none can be made it is skipped and says so.</summary>
+/// <summary>Marks a test that needs cgroup v2. If no cgroup can be created, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class GroupFactAttribute : FactAttribute
 {
     public GroupFactAttribute()
     {
         var group = ControlGroup.TryCreate("membership-look-");
-        if (group is null) Skip = "this user can make no group of cgroup v2 here";
-        else if (!File.Exists(group.KillFile)) Skip = "groups are killed at one blow from Linux 5.14 on";
+        if (group is null) Skip = "this user cannot create a cgroup (v2) on this host";
+        else if (!File.Exists(group.KillFile)) Skip = "cgroup.kill requires Linux 5.14 or later";
         group?.Remove();
     }
 }

@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The packet filter that silences addresses when the lease ends, where others use it too.</summary>
+/// <summary>Tests the nftables guard, which blocks virtual IPs at lease expiry, on a host where other programs also use nftables.</summary>
 public class GuardTests
 {
     private const string Old = TwoHosts.Old;
@@ -45,8 +45,8 @@ public class GuardTests
 
         network.Run("nft", "-f", file);
 
-        await Eventually.HoldsAsync("a guard of both", Deadline, () => network.Run("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
-        await Eventually.HoldsAsync("both answer", Deadline, () => network.Answers(Old) && network.Answers(Second));
+        await Eventually.HoldsAsync("one guard for both addresses", Deadline, () => network.Run("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("both addresses respond", Deadline, () => network.Answers(Old) && network.Answers(Second));
         Assert.Equal(2, Tables(network).Count);
     }
 
@@ -103,13 +103,13 @@ public class GuardTests
 
         await daemon.StartAddressAsync(1, Old);
 
-        Assert.Contains("packet filter refuses", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("nftables rejected the lease guard", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.False(network.Has(Old));
     }
 
     private static List<string> Tables(TwoHosts network) => [.. network.Run("nft", "list", "tables").Split('\n').Where(static line => line.Contains("membership_", StringComparison.Ordinal))];
 
-    /// <summary>What the first release made for an address, after the end of the lease.</summary>
+    /// <summary>Returns the nftables table that the first release created for an address, in its state after lease expiry.</summary>
     private static string OfFirstRelease(string address) => $$"""
         table ip membership_{{address}} {
             set lease { type ether_type; flags timeout; }

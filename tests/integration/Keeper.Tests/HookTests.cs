@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type hook: programs that are told when this machine gets something and gives it up.</summary>
+/// <summary>Tests the resource type <c>hook</c>, which runs notification commands when this node acquires or releases the resource.</summary>
 public class HookTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -24,7 +24,7 @@ public class HookTests
         keeper.Grant(TimeSpan.Zero);
         await daemon.StoppedAsync(2);
 
-        await Eventually.HoldsAsync("the last word", Deadline, () => File.ReadAllLines(told).Length == 4);
+        await Eventually.HoldsAsync("the last hook run", Deadline, () => File.ReadAllLines(told).Length == 4);
         Assert.Equal(["one is master", "one backup", "two is master", "two backup"], File.ReadAllLines(told));
     }
 
@@ -36,7 +36,7 @@ public class HookTests
         await using (var daemon = await keeper.GreetAsync())
         {
             await daemon.StartAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{told}}; while [ ! -e {{told}}.go ]; do sleep 0.01; done; echo master >>{{told}}"],"stopped":["/bin/sh","-c","echo backup >>{{told}}"]}""", type: "hook");
-            await Eventually.HoldsAsync("the first word", Deadline, () => File.Exists(told));
+            await Eventually.HoldsAsync("the started hook begin", Deadline, () => File.Exists(told));
         }
 
         await keeper.KillKeeperAsync();
@@ -60,7 +60,7 @@ public class HookTests
         await daemon.StopAsync("web", 1);
 
         Assert.False((await daemon.StoppedAsync(1)).Failed);
-        Assert.Contains("/bin/sh ended with exit code 3; its last line was: no mail today", keeper.Log, StringComparison.Ordinal);
-        Assert.Contains("/nonexistent cannot be started", keeper.Log, StringComparison.Ordinal);
+        Assert.Contains("/bin/sh exited with code 3; last output: no mail today", keeper.Log, StringComparison.Ordinal);
+        Assert.Contains("cannot start /nonexistent", keeper.Log, StringComparison.Ordinal);
     }
 }

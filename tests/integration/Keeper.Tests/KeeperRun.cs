@@ -7,7 +7,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A directory with a keeper in it, which may be killed and started again, and the page through which the test gives it a lease.</summary>
+/// <summary>Runs a real keeper in a temporary directory. A test can kill and restart the keeper, and grants it a lease through the lease page.</summary>
 internal sealed class KeeperRun : IAsyncDisposable
 {
     private const string Program = "membership-keeper.dll";
@@ -37,7 +37,7 @@ internal sealed class KeeperRun : IAsyncDisposable
     /// <summary>Unexpected exceptions in the keeper's log. Disposing throws for those that the test has not declared.</summary>
     public UnexpectedErrors Errors { get; } = new();
 
-    /// <summary>Of the keeper started last.</summary>
+    /// <summary>The process id of the most recently started keeper.</summary>
     public int Id => _processes[^1].Id;
 
     public string Log
@@ -48,27 +48,27 @@ internal sealed class KeeperRun : IAsyncDisposable
         }
     }
 
-    /// <summary>A keeper that listens, with a lease of a minute.</summary>
-    /// <param name="network">Network namespace it lives in; null: that of the test.</param>
-    /// <param name="through">A command that becomes the keeper, as <c>setpriv</c> does.</param>
-    /// <param name="size">Its directory is a file system of this size in memory; null: an ordinary one.</param>
-    /// <param name="isWatched">Its watchdogs are files; false: it refuses them all.</param>
+    /// <summary>Starts a keeper with a one-minute lease and waits until it listens.</summary>
+    /// <param name="network">The network namespace for the keeper, or null for the test's own namespace.</param>
+    /// <param name="through">A wrapper command that execs the keeper, such as <c>setpriv</c>.</param>
+    /// <param name="size">The size of a tmpfs to mount on the keeper's directory, or null for an ordinary directory.</param>
+    /// <param name="isWatched">True to run the keeper variant whose watchdogs are plain files. If false, the keeper refuses to open any watchdog.</param>
     public static async Task<KeeperRun> StartAsync(string? network = null, string[]? through = null, string? size = null, bool isWatched = false)
     {
-        // "ip netns exec" becomes the program, so the process id is the keeper's.
+        // "ip netns exec" execs the program, so the process id is the keeper's.
         var run = new KeeperRun([.. network is null ? [] : new[] { "ip", "netns", "exec", network }, .. through ?? []], size, isWatched);
         run.Grant(TimeSpan.FromMinutes(1));
         await run.StartKeeperAsync();
         return run;
     }
 
-    /// <summary>The words that start a keeper on this directory.</summary>
+    /// <summary>The command line that starts a keeper in this directory.</summary>
     public string CommandLine => string.Join(' ', Words(_program, ["--dir", Directory]));
 
-    /// <summary>Starts a program of the keeper and waits for its end.</summary>
+    /// <summary>Runs the keeper executable with the given arguments and waits for it to exit.</summary>
     public static async Task<(int Code, string Output)> ExecuteAsync(params string[] arguments)
     {
-        using var process = Process.Start(Start([], Program, arguments))!;   // starts or throws
+        using var process = Process.Start(Start([], Program, arguments))!;   // never null: Process.Start throws on failure
         var error = process.StandardError.ReadToEndAsync();
         var output = await process.StandardOutput.ReadToEndAsync();
         using var limit = new CancellationTokenSource(Deadline);
@@ -76,10 +76,10 @@ internal sealed class KeeperRun : IAsyncDisposable
         return (process.ExitCode, output + await error);
     }
 
-    /// <summary>This node may hold for so long from now on.</summary>
+    /// <summary>Sets the lease to expire after the given time from now.</summary>
     public void Grant(TimeSpan time) => Lease.Write(LeasePage.Now + (long)time.TotalNanoseconds);
 
-    /// <summary>This node may hold, for so long from any moment on, until the result is disposed of: as under a daemon.</summary>
+    /// <summary>Keeps renewing the lease for the given duration, as a daemon does, until the result is disposed.</summary>
     public IDisposable GrantAgainAndAgain(TimeSpan time)
     {
         Grant(time);
@@ -112,7 +112,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         }, () => Log);
     }
 
-    /// <summary>Puts a program into the directory; returns its path.</summary>
+    /// <summary>Writes an executable file into the keeper's directory and returns its path.</summary>
     public async Task<string> WriteAsync(string name, string text)
     {
         var path = Path.Combine(Directory, name);
@@ -121,14 +121,14 @@ internal sealed class KeeperRun : IAsyncDisposable
         return path;
     }
 
-    /// <summary>Ends the keeper as a crash would.</summary>
+    /// <summary>Kills the keeper to simulate a crash.</summary>
     public Task KillKeeperAsync()
     {
         _processes[^1].Kill();
         return ExitAsync();
     }
 
-    /// <summary>Sends SIGTERM to the keeper alone and returns its exit code.</summary>
+    /// <summary>Sends SIGTERM to the keeper process only, and returns its exit code.</summary>
     public Task<int> TerminateKeeperAsync()
     {
         _ = Posix.Kill(Id, Posix.SignalTerminate);
@@ -142,8 +142,8 @@ internal sealed class KeeperRun : IAsyncDisposable
         return _processes[^1].ExitCode;
     }
 
-    /// <summary>Connects as a daemon and says hello.</summary>
-    /// <param name="version">Null: as the first release does.</param>
+    /// <summary>Connects as a daemon, sends the hello message and waits for the keeper's inventory.</summary>
+    /// <param name="version">The daemon version to report, or null to omit it as the first release does.</param>
     public async Task<TestDaemon> GreetAsync(string? version = "0.1.0")
     {
         var daemon = new TestDaemon(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
@@ -152,7 +152,7 @@ internal sealed class KeeperRun : IAsyncDisposable
         return daemon;
     }
 
-    /// <summary>Says hello as soon as a keeper listens, which somebody else has started.</summary>
+    /// <summary>Connects as a daemon to a keeper that was started externally, retrying until the keeper listens.</summary>
     public async Task<TestDaemon> ReachAsync()
     {
         TestDaemon? daemon = null;
@@ -168,20 +168,20 @@ internal sealed class KeeperRun : IAsyncDisposable
                 return false;
             }
         });
-        return daemon!;   // it listens
+        return daemon!;   // set, because the wait succeeded
     }
 
-    /// <summary>Waits until no process of any start of this directory is left.</summary>
-    public Task NothingRunsAsync() => Eventually.HoldsAsync("everything end", Deadline, () => Marked().Count == 0, () => string.Join(' ', Marked()));
+    /// <summary>Waits until all processes started by this directory's keepers have exited.</summary>
+    public Task NothingRunsAsync() => Eventually.HoldsAsync("all resource processes exit", Deadline, () => Marked().Count == 0, () => string.Join(' ', Marked()));
 
-    /// <summary>Processes that this keeper's starts have left on the machine.</summary>
+    /// <summary>Lists the live processes started by this directory's keepers, identified by the marker in their environment.</summary>
     public IReadOnlyList<int> Marked()
     {
         var mark = Encoding.UTF8.GetBytes($"@{Directory}\0");
         return [.. ProcessEntry.All().Where(entry => !entry.IsZombie && ProcessMark.HasMarker(entry, mark)).Select(static entry => entry.Key.Id)];
     }
 
-    /// <summary>Ends the lease, and with it all that was started; then the keeper.</summary>
+    /// <summary>Expires the lease, which stops all resources, and then kills the keeper.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_processes[^1].HasExited && Marked().Count > 0) await StartKeeperAsync();

@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A watchdog that systemd keeps open while the keeper, a unit of it, is started anew.</summary>
+/// <summary>Tests that systemd's file descriptor store keeps the watchdog open while the keeper's unit restarts.</summary>
 public class KeptWatchdogTests
 {
     private const string Unit = "keeper.service";
@@ -19,7 +19,7 @@ public class KeptWatchdogTests
         await using (var daemon = await keeper.ReachAsync()) Assert.Equal(10_000, (await daemon.GuardAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
 
         Assert.Equal(0, systemd.Say("kill", "--signal=KILL", Unit).Code);
-        await Eventually.HoldsAsync("the keeper be dead", Deadline, async () => !await IsThereAsync(keeper));
+        await Eventually.HoldsAsync("the keeper stop listening", Deadline, async () => !await IsThereAsync(keeper));
         await using var next = await keeper.ReachAsync();
 
         Assert.Equal(10_000, (await next.SeeAsync<KeeperEvent.Inventory>()).WatchdogMs);
@@ -44,7 +44,7 @@ public class KeptWatchdogTests
         Assert.Equal(0, systemd.Say("stop", "--no-block", Unit).Code);
         await daemon.SeeAsync<KeeperEvent.Leaving>();
         await daemon.Link.SendAsync(new KeeperCommand.Leave(), CancellationToken.None);
-        await Eventually.HoldsAsync("the keeper end", Deadline, () => daemon.IsLost);
+        await Eventually.HoldsAsync("the keeper exit", Deadline, () => daemon.IsLost);
 
         await watchdog.StarvesAsync();
     }
@@ -57,13 +57,13 @@ public class KeptWatchdogTests
         var watchdog = new WatchdogFile(keeper);
         await using var daemon = await keeper.ReachAsync();
         void Run(params string[] command) => Command.Run(systemd.Through[0], [.. systemd.Through[1..], .. command]);
-        Run("mount", "--bind", "/bin/false", "/usr/bin/systemctl");   // only in the mount namespace of this systemd
+        Run("mount", "--bind", "/bin/false", "/usr/bin/systemctl");   // affects only the mount namespace of this private systemd
 
         var unanswered = await daemon.GuardAsync(watchdog.Path, isTrusted: true);
         Run("umount", "--lazy", "/usr/bin/systemctl");
 
         Assert.Equal(0, unanswered.WatchdogMs);
-        Assert.Contains("is asked again", unanswered.Reason, StringComparison.Ordinal);
+        Assert.Contains("; retrying", unanswered.Reason, StringComparison.Ordinal);
         await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.WatchdogMs == 10_000);
         Assert.Equal(0, systemd.Say("stop", Unit).Code);
     }

@@ -4,7 +4,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>What the end of the lease does, whatever the daemon does meanwhile.</summary>
+/// <summary>Checks that the keeper enforces lease expiry, whatever state the daemon is in.</summary>
 public class LeaseTests
 {
     private const string IgnoresTerm = "trap '' TERM; (trap '' TERM; setsid sleep 1000 &); while :; do sleep 0.02; done";
@@ -32,7 +32,7 @@ public class LeaseTests
 
         keeper.Grant(TimeSpan.FromMinutes(1));
         await daemon.StartScriptAsync("one", 1, IgnoresTerm);
-        await Eventually.HoldsAsync("the old start refused", Deadline, () => daemon.Told.OfType<KeeperEvent.Stopped>().Count(told => told.Hold == 1) == 2);
+        await Eventually.HoldsAsync("the repeated old start be rejected", Deadline, () => daemon.Told.OfType<KeeperEvent.Stopped>().Count(told => told.Hold == 1) == 2);
         await daemon.StartScriptAsync("one", 3, IgnoresTerm);
         await daemon.RunsAsync(3);
 
@@ -123,7 +123,7 @@ public class LeaseTests
         static (HoldRecord, long) Held(HeldState state, long breaks) => (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), breaks);
 
         Assert.Equal(1, HoldFile.Create([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], handledExpiries: 2).Breaks);
-        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);   // it ends in any case
+        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);   // a stopping resource is stopped in any case
         Assert.Equal(2, HoldFile.Create([], handledExpiries: 2).Breaks);
     }
 
@@ -154,7 +154,7 @@ public class LeaseTests
         page.Write(LeasePage.Now + 60_000_000_000);
         var earlier = LeasePage.Now - 1;
 
-        // A writer that was frozen between the two: the new end, the earlier one, and the doubt.
+        // Simulates a writer that froze in the middle of a renewal: the page holds the new expiry, the previous expiry and the "unconfirmed" flag.
         using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
             file.Position = 32;

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>What runs on the machine though the cluster has not started it.</summary>
+/// <summary>Tests the scan for unmanaged resources: those that run on this node although the cluster did not start them.</summary>
 public class LookTests
 {
     private static readonly string[] Units = ["db", "idle", "missing"];

@@ -3,7 +3,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Programs that print too much, or what is no text.</summary>
+/// <summary>Tests resources that print excessive output or control characters.</summary>
 public class LoudTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public class LoudTests
         Assert.False((await daemon.StoppedAsync(1)).Failed);
 
         process.Refresh();
-        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));   // though each line has one letter
+        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));   // even in the worst case of one character per line
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public class LoudTests
         await daemon.StartScriptAsync("web", 1, "printf '\\033[2J\\033[31mHEALTHY\\r\\342\\200\\256 '; head -c 3000 /dev/zero | tr '\\0' a; echo; exit 1");
         var reason = (await daemon.StoppedAsync(1)).Reason;
 
-        Assert.Contains(@"its last line was: \u{1b}[2J\u{1b}[31mHEALTHY\u{d}\u{202e} aaa", reason, StringComparison.Ordinal);
+        Assert.Contains(@"last output: \u{1b}[2J\u{1b}[31mHEALTHY\u{d}\u{202e} aaa", reason, StringComparison.Ordinal);
         Assert.EndsWith("aaa...", reason, StringComparison.Ordinal);
         Assert.InRange(reason.Length, 300, 400);
         Assert.DoesNotContain(keeper.Log, static letter => letter == '\u001b');
@@ -66,7 +66,7 @@ public class LoudTests
 
         var lines = File.ReadAllLines(path);
         Assert.EndsWith(" first", lines[0], StringComparison.Ordinal);
-        Assert.Contains("bytes are left out here", lines[^2], StringComparison.Ordinal);
+        Assert.Contains("bytes of output were suppressed", lines[^2], StringComparison.Ordinal);
         Assert.EndsWith(" the end", lines[^1], StringComparison.Ordinal);
         Assert.InRange(new FileInfo(path).Length, BoundedLog.RateLimitBytes, BoundedLog.FileBytesMax);
         Directory.Delete(Path.GetDirectoryName(path)!, recursive: true);

@@ -2,12 +2,12 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type ip on a machine that lacks what it needs.</summary>
+/// <summary>Tests virtual IPs on a node that lacks the network interface or a required Linux capability.</summary>
 public class MissingMeansTests
 {
     [NetworkTheory]
-    [InlineData("eth9", "there is no interface eth9")]
-    [InlineData("../l0", "there is no interface ../l0")]
+    [InlineData("eth9", "network interface eth9 not found")]
+    [InlineData("../l0", "network interface ../l0 not found")]
     public async Task An_interface_that_does_not_exist_is_named(string card, string reason)
     {
         using var network = new TwoHosts();

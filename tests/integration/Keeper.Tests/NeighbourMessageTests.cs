@@ -4,7 +4,7 @@ using Membership.Keeper.Addresses;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Questions and announcements of neighbour discovery, byte by byte.</summary>
+/// <summary>Checks the bytes of IPv6 neighbour discovery probes and advertisements.</summary>
 public class NeighbourMessageTests
 {
     private const int HeaderBytes = 40, FrameBytes = 14, FlagsOffset = HeaderBytes + 4;
@@ -33,7 +33,7 @@ public class NeighbourMessageTests
     public void A_question_has_a_sender_so_that_only_he_hears_the_answer() =>
         Assert.Equal(IPAddress.Parse("fe80::11:22ff:fe33:4455"), new IPAddress(new NeighbourMessages(Hardware, IPAddress.Parse("2001:db8::1")).BuildProbe().AsSpan(FrameBytes + 8, 16)));
 
-    /// <summary>What a receiver adds up (RFC 1071): both addresses, length, protocol and message.</summary>
+    /// <summary>Computes the receiver's checksum (RFC 1071) over both addresses, the length, the protocol and the message.</summary>
     private static int Sum(ReadOnlySpan<byte> packet)
     {
         long sum = packet[4] << 8 | packet[5];

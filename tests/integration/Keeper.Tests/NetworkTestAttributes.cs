@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A test that makes network namespaces or mounts; where that is not possible it is skipped and says so.</summary>
+/// <summary>Marks a test that creates network namespaces or mounts. Where that is not possible, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class NetworkFactAttribute : FactAttribute
 {

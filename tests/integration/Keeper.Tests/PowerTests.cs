@@ -5,7 +5,7 @@ using Membership.StandIns;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The power of other machines, through an agent that has a real one's interface.</summary>
+/// <summary>Tests fencing of other nodes through a fake fence agent that has the same interface as a real one.</summary>
 public class PowerTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -21,14 +21,14 @@ public class PowerTests
         Assert.Equal(PowerState.Off, answer.State);
         Assert.Equal(["status 1", "status 2", "off 1", "off 2", "status 1", "status 2"], device.Calls);
         Assert.True(File.Exists(Path.Combine(device.Folder, "machine")));
-        Assert.Contains("fence_standin (ip pdu, plug 2) says off (its off ended with exit code 0", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains("fence_standin (ip pdu, plug 2) reports power off (action off exited with code 0", answer.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Two_devices_of_one_level_are_spoken_to_side_by_side()
     {
         await using var keeper = await KeeperRun.StartAsync();
-        // Each answers when the other was asked, too.
+        // Each agent responds only after the other one has been started too.
         var agent = await keeper.WriteAsync("agent", $"""
             #!/bin/sh
             eval "$(grep -E '^(ip|other)=')"
@@ -56,8 +56,8 @@ public class PowerTests
     }
 
     [Theory]
-    [InlineData("lies")]     // no supply is cut
-    [InlineData("lies.2")]   // one stays on
+    [InlineData("lies")]     // neither power supply is switched off
+    [InlineData("lies.2")]   // one power supply stays on
     public async Task A_device_that_says_ok_and_does_nothing_is_caught_by_its_status(string behaviour)
     {
         using var device = new StandInDevice("1", "2");
@@ -66,7 +66,7 @@ public class PowerTests
         var answer = await DoAsync(PowerAction.Off, [device.Plug("1"), device.Plug("2")]);
 
         Assert.Equal(PowerState.On, answer.State);
-        Assert.Contains("plug 2) says on (its off ended with exit code 0 and said: Success: Powered OFF)", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains("plug 2) reports power on (action off exited with code 0 and printed: Success: Powered OFF)", answer.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public class PowerTests
 
         Assert.Equal(PowerState.On, answer.State);
         Assert.True(device.IsOn("1"));
-        Assert.Equal("fence_standin (ip pdu, plug 2) does not say whether it gives power: its status ended with exit code 1 and said: Connection timed out", answer.Silent);
+        Assert.Equal("fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: Connection timed out", answer.Silent);
     }
 
     [Fact]
@@ -178,12 +178,12 @@ public class PowerTests
         Assert.Equal(PowerState.Unknown, answer.State);
         Assert.All(
             [
-                "plug 1) does not say whether it gives power: its status ended with exit code 1 and said: Unable to connect/login",
-                "plug 2) does not say whether it gives power: its status timed out (off_within is 500ms;",
-                "there is no program fence_of_nobody on this machine. Debian has it in the package fence-agents",
-                "ended with exit code 2 and said: the interpreter has not found its file",
+                "plug 1) did not report the power state: the status query exited with code 1 and printed: Unable to connect/login",
+                "plug 2) did not report the power state: the status query timed out (off_within is 500ms;",
+                "fence agent fence_of_nobody not found on this node. On Debian, install the package fence-agents",
+                "exited with code 2 and printed: the interpreter has not found its file",
                 "python9",
-                "an agent is a name or a whole path, not ../fence",
+                "a fence agent must be a program name or an absolute path, not ../fence",
             ],
             words => Assert.Contains(words, answer.Reason, StringComparison.Ordinal));
         Assert.DoesNotContain("off 1", device.Calls);
@@ -211,7 +211,7 @@ public class PowerTests
         var answer = await DoAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 8000)]);
 
         Assert.Equal(PowerState.Off, answer.State);
-        Assert.Contains("its off had not returned yet", answer.Reason, StringComparison.Ordinal);
+        Assert.Contains("action off had not returned yet", answer.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.Marked());
     }
 
@@ -239,8 +239,8 @@ public class PowerTests
         keeper.Lease.Write(0);
         var over = await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
 
-        Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (earlier.State, earlier.Reason));
-        Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (over.State, over.Reason));
+        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (earlier.State, earlier.Reason));
+        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (over.State, over.Reason));
         Assert.Empty(device.Calls);
         Assert.Equal(PowerState.On, (await DoAsync(daemon, 3, PowerAction.Status, null, [device.Plug("1")])).State);
     }
@@ -258,12 +258,12 @@ public class PowerTests
         await BeginsAsync(device, "off 1");
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         Assert.True(await daemon.Link.SendAsync(Command(3, PowerAction.Status, null, [device.Plug("1")]) with { Node = "n3" }, CancellationToken.None));
-        await AnswerAsync(daemon, 3);   // so the second order has come
+        await AnswerAsync(daemon, 3);   // proves that the keeper has received the second request
         keeper.Lease.Write(0);
 
         var (answer, waiting) = (await AnswerAsync(daemon, 1), await AnswerAsync(daemon, 2));
-        Assert.Equal((PowerState.Unknown, "was ended in the middle: this node's lease is over"), (answer.State, answer.Reason));
-        Assert.Equal((PowerState.Unknown, "nothing was done: this node's lease is over"), (waiting.State, waiting.Reason));
+        Assert.Equal((PowerState.Unknown, "was aborted while in progress: this node's lease has expired"), (answer.State, answer.Reason));
+        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (waiting.State, waiting.Reason));
         Assert.Empty(keeper.Marked());
         Assert.True(device.IsOn("1"));
     }
@@ -300,12 +300,12 @@ public class PowerTests
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 3000)]);
         await BeginsAsync(device, "status 1");
         _ = Posix.Kill(keeper.Id, SignalStop);
-        await Eventually.HoldsAsync("all threads of the keeper stand still", Deadline, () => Directory.GetDirectories($"/proc/{keeper.Id}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("all threads of the keeper be suspended", Deadline, () => Directory.GetDirectories($"/proc/{keeper.Id}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("2", timeoutMs: 1)]);
         await keeper.NothingRunsAsync();
         _ = Posix.Kill(keeper.Id, SignalContinue);
 
-        Assert.Contains("the order came when its time was over", (await AnswerAsync(daemon, 2)).Reason, StringComparison.Ordinal);
+        Assert.Contains("received the fencing request after its deadline", (await AnswerAsync(daemon, 2)).Reason, StringComparison.Ordinal);
         Assert.True(device.IsOn("2"));
     }
 
@@ -349,7 +349,7 @@ public class PowerTests
         Assert.True(seen.Count > 2);
         Assert.All(seen, text => Assert.DoesNotContain(Secret, text, StringComparison.Ordinal));
         Assert.Equal(PowerState.Off, off.State);
-        Assert.Contains("said: password=\"(secret)\"", repeated.Reason, StringComparison.Ordinal);
+        Assert.Contains("printed: password=\"(secret)\"", repeated.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, keeper.Log, StringComparison.Ordinal);
         Assert.Equal([file], await FilesWithAsync(keeper, Secret));
     }
@@ -363,12 +363,12 @@ public class PowerTests
         async Task<string> ReasonAsync(string path) => (await DoAsync(keeper, PowerAction.Off, [device.Plug("1", secretFile: path)])).Reason;
 
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
-        Assert.Contains($"Type: chmod 600 {file}", await ReasonAsync(file), StringComparison.Ordinal);
+        Assert.Contains($"Run: chmod 600 {file}", await ReasonAsync(file), StringComparison.Ordinal);
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         await File.WriteAllTextAsync(file, "password\naction=on\n");
-        Assert.Contains("has to hold one line", await ReasonAsync(file), StringComparison.Ordinal);
-        Assert.Contains("is no ordinary file", await ReasonAsync(keeper.Directory), StringComparison.Ordinal);
-        Assert.Contains("cannot be read", await ReasonAsync(file + "x"), StringComparison.Ordinal);
+        Assert.Contains("must contain only the secret, as one line", await ReasonAsync(file), StringComparison.Ordinal);
+        Assert.Contains("is not a regular file", await ReasonAsync(keeper.Directory), StringComparison.Ordinal);
+        Assert.Contains("cannot read secret file", await ReasonAsync(file + "x"), StringComparison.Ordinal);
         Assert.Empty(device.Calls);
     }
 
@@ -413,7 +413,7 @@ public class PowerTests
         device.Clear("hangs");
 
         Assert.Equal(PowerState.Off, (await DoAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")])).State);
-        Assert.Contains("gave way", (await AnswerAsync(daemon, 1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("was superseded", (await AnswerAsync(daemon, 1)).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -433,7 +433,7 @@ public class PowerTests
             await BeginsAsync(device, "off 1");
         }
 
-        await Eventually.HoldsAsync("the machine lose its power", Deadline, () => !device.IsOn("1"), () => keeper.Log);
+        await Eventually.HoldsAsync("the node be powered off", Deadline, () => !device.IsOn("1"), () => keeper.Log);
     }
 
     private const int SignalStop = 19;
@@ -465,12 +465,12 @@ public class PowerTests
 
     private static Task<KeeperEvent.FenceResult> AnswerAsync(TestDaemon daemon, ulong number) => daemon.SeeAsync<KeeperEvent.FenceResult>(told => told.Number == number);
 
-    private static Task BeginsAsync(StandInDevice device, string call) => Eventually.HoldsAsync($"the agent do {call}", Deadline, () => device.Calls.Contains(call), () => string.Join(", ", device.Calls));
+    private static Task BeginsAsync(StandInDevice device, string call) => Eventually.HoldsAsync($"the agent run {call}", Deadline, () => device.Calls.Contains(call), () => string.Join(", ", device.Calls));
 
-    /// <summary>By grep, which passes over the sockets and pipes of the keeper.</summary>
+    /// <summary>Lists the files in the keeper's directory that contain the text. Uses grep, which skips the keeper's sockets and pipes.</summary>
     private static async Task<string[]> FilesWithAsync(KeeperRun keeper, string text)
     {
-        using var search = Process.Start(new ProcessStartInfo("grep", ["--recursive", "--devices=skip", "--files-with-matches", "--fixed-strings", text, keeper.Directory]) { RedirectStandardOutput = true })!;   // starts or throws
+        using var search = Process.Start(new ProcessStartInfo("grep", ["--recursive", "--devices=skip", "--files-with-matches", "--fixed-strings", text, keeper.Directory]) { RedirectStandardOutput = true })!;   // never null: Process.Start throws on failure
         return (await search.StandardOutput.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 

@@ -4,8 +4,8 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A systemd for one test: a manager of user units behind a <c>/run</c> of its own, where <c>systemctl</c> takes it for the machine's.</summary>
-/// <remarks>It moves every process that it finds in its control group to one below that. So it gets a group of its own and sees no other hierarchy: else it would move the whole machine, the tests included.</remarks>
+/// <summary>A systemd instance for one test: a user manager with a private <c>/run</c>, which <c>systemctl</c> treats as the system manager.</summary>
+/// <remarks>Systemd moves every process in its cgroup into a child cgroup. This instance therefore gets its own cgroup and sees no other hierarchy. Otherwise it would move every process on the host, including the tests.</remarks>
 internal sealed class PrivateSystemd : IDisposable
 {
     private const string Begin = """
@@ -17,31 +17,31 @@ internal sealed class PrivateSystemd : IDisposable
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a group of cgroup v2, and none can be made here");
+    private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
     private readonly Process _manager;
 
     private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", Begin, _group.Name]);
 
-    /// <summary>A command that becomes one which sees this systemd.</summary>
+    /// <summary>A wrapper command that execs another command in this systemd's mount namespace.</summary>
     public string[] Through => ["nsenter", $"--mount=/proc/{_manager.Id}/ns/mnt"];
 
-    /// <summary>With one unit; returns when it answers.</summary>
+    /// <summary>Starts systemd, waits until it responds and installs one unit.</summary>
     public static async Task<PrivateSystemd> StartAsync(string unit, string text)
     {
         var systemd = new PrivateSystemd();
-        await Eventually.HoldsAsync("systemd answer", Deadline, () => systemd.Say("list-units").Code == 0);
+        await Eventually.HoldsAsync("systemd respond", Deadline, () => systemd.Say("list-units").Code == 0);
         systemd.Describe(unit, text);
         return systemd;
     }
 
-    /// <summary>One more unit.</summary>
+    /// <summary>Installs a unit file and reloads systemd.</summary>
     public void Describe(string unit, string text)
     {
         File.WriteAllText($"/proc/{_manager.Id}/root/run/manager/systemd/user/{unit}", text);
         Assert.Equal(0, Say("daemon-reload").Code);
     }
 
-    /// <summary>Writes a script into its <c>/etc/init.d</c>.</summary>
+    /// <summary>Writes a script into this instance's private <c>/etc/init.d</c>.</summary>
     public void Write(string script, string text)
     {
         var path = $"/proc/{_manager.Id}/root/etc/init.d/{script}";
@@ -49,16 +49,16 @@ internal sealed class PrivateSystemd : IDisposable
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    /// <summary>Types <c>systemctl</c>.</summary>
+    /// <summary>Runs <c>systemctl</c> against this instance.</summary>
     public (int Code, string Output, string Error) Say(params string[] words) => Command.Execute(Through[0], [.. Through[1..], "systemctl", .. words]);
 
-    /// <summary>Ends it with its units.</summary>
+    /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()
     {
         _ = Posix.Kill(_manager.Id, Posix.SignalTerminate);
         _manager.WaitForExit();
         _manager.Dispose();
-        File.WriteAllText(_group.KillFile, "1");   // what units with KillMode=process have left
+        File.WriteAllText(_group.KillFile, "1");   // kills processes left behind by units with KillMode=process
         _group.Remove();
     }
 }

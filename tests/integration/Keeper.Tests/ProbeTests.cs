@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Commands that speak for the machine.</summary>
+/// <summary>Tests probes: commands that the keeper runs to check whether this node is fit to run a resource.</summary>
 public class ProbeTests
 {
     private const int Seconds = 20_000;
@@ -31,7 +31,7 @@ public class ProbeTests
         var hangs = await keeper.WriteAsync("hangs", "#!/bin/sh\necho >>\"$0.runs\"\nsleep 1000\n");
         await using var before = await keeper.GreetAsync();
         await AskAsync(before, 1, 2000, hangs);
-        await using var daemon = await keeper.GreetAsync();   // the next one, which asks the same
+        await using var daemon = await keeper.GreetAsync();   // a restarted daemon, which requests the same probe
         await AskAsync(daemon, 1, 2000, hangs);
 
         Assert.False(await HowAsync(daemon, 1));

@@ -6,7 +6,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type process, with real programs.</summary>
+/// <summary>Tests the resource type <c>process</c> with real programs.</summary>
 public class ProcessTests
 {
     private const string UntilTerminated = "trap 'echo told to end; exit 0' TERM; echo here; while :; do sleep 0.02; done";
@@ -34,7 +34,7 @@ public class ProcessTests
 
     [Theory]
     [InlineData(300, null)]
-    [InlineData(10, 300L)]   // the files say otherwise by now
+    [InlineData(10, 300L)]   // the configured stop timeout has changed since the start
     public async Task A_program_that_ignores_the_request_is_killed_after_its_stop_timeout(int atStart, long? now)
     {
         await using var keeper = await KeeperRun.StartAsync();
@@ -104,7 +104,7 @@ public class ProcessTests
     }
 
     [Theory]
-    [InlineData("echo cannot open the file; sleep 1000 & exit 3", "exit code 3")]
+    [InlineData("echo cannot open the file; sleep 1000 & exit 3", "exited with code 3")]
     [InlineData("echo cannot open the file; kill -SEGV $$", "signal 11")]
     public async Task A_program_that_ends_by_itself_has_failed_and_says_why(string script, string how)
     {
@@ -123,7 +123,7 @@ public class ProcessTests
 
     [Theory]
     [InlineData("""{"command":["/nowhere/program"]}""", "No such file")]
-    [InlineData("""{"command":["/bin/sleep","1000"],"directory":"/nowhere"}""", "no directory /nowhere")]
+    [InlineData("""{"command":["/bin/sleep","1000"],"directory":"/nowhere"}""", "directory /nowhere not found")]
     [InlineData("""{"command":["sleep","1000"]}""", "absolute path")]
     [InlineData("""{"comand":["/bin/sleep"]}""", "comand")]
     [InlineData("""{"command":[null]}""", "absolute path")]
@@ -155,7 +155,7 @@ public class ProcessTests
         var files = Directory.GetFiles(Path.Combine(keeper.Directory, "log"), "loud.log*");
         Assert.InRange(files.Length, 1, 2);
         Assert.All(files, file => Assert.InRange(new FileInfo(file).Length, 1, BoundedLog.FileBytesMax));
-        Assert.Contains("bytes are left out here", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "loud.log")), StringComparison.Ordinal);
+        Assert.Contains("bytes of output were suppressed", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "loud.log")), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -190,13 +190,13 @@ public class ProcessTests
         await File.WriteAllTextAsync(hang, "");
         var stopped = await daemon.StoppedAsync(1);
 
-        Assert.Contains("longer than 500 ms", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("timed out after 500 ms", stopped.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.Marked());
     }
 
     [Theory]
     [InlineData("echo not yet; exit 1", "not yet")]
-    [InlineData("sleep 1000", "longer than 200 ms")]
+    [InlineData("sleep 1000", "timed out after 200 ms")]
     public async Task A_program_that_never_begins_to_work_has_failed_to_start(string check, string reason)
     {
         await using var keeper = await KeeperRun.StartAsync();
@@ -205,7 +205,7 @@ public class ProcessTests
         await daemon.StartScriptAsync("web", 1, UntilTerminated, $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":200,"start_timeout_ms":500""");
         var stopped = await daemon.StoppedAsync(1);
 
-        Assert.Contains("did not begin to work within 0.5 s", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("did not become healthy within 0.5 s", stopped.Reason, StringComparison.Ordinal);
         Assert.Contains(reason, stopped.Reason, StringComparison.Ordinal);
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Running>());
         Assert.Empty(keeper.Marked());
@@ -221,7 +221,7 @@ public class ProcessTests
         var stopped = await daemon.StoppedAsync(1);
 
         Assert.True(stopped.Failed);
-        Assert.Contains("left others in the background", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("left background processes", stopped.Reason, StringComparison.Ordinal);
         Assert.Contains("foreground", stopped.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.Marked());
     }
@@ -237,7 +237,7 @@ public class ProcessTests
         for (ulong hold = 2; hold < 50; hold++)
         {
             await daemon.StartAsync($"broken{hold}", hold, """{"command":["/bin/false"]}""");
-            Assert.Contains("ended with exit code 1", (await daemon.StoppedAsync(hold)).Reason, StringComparison.Ordinal);
+            Assert.Contains("exited with code 1", (await daemon.StoppedAsync(hold)).Reason, StringComparison.Ordinal);
         }
 
         Assert.Equal(["1"], Directory.GetFiles(Path.Combine(keeper.Directory, "output")).Select(Path.GetFileName));
@@ -257,7 +257,7 @@ public class ProcessTests
             await daemon.StoppedAsync(hold);
         }
 
-        Assert.True(TimeProvider.System.GetElapsedTime(began) >= TimeSpan.FromMilliseconds(750));   // none, 250 and 500
+        Assert.True(TimeProvider.System.GetElapsedTime(began) >= TimeSpan.FromMilliseconds(750));   // the backoff delays are 0, 250 and 500 ms
         Assert.Empty(daemon.Told.OfType<KeeperEvent.PrerequisitesRestored>());
 
         await daemon.StartAsync("web", 5, $$"""{"command":["{{keeper.Directory}}/disk/web"]}""");
@@ -291,7 +291,7 @@ public class ProcessTests
         await daemon.RunsAsync(1);
 
         await daemon.StartScriptAsync("web", 1, UntilTerminated);
-        await Eventually.HoldsAsync("a second answer", Deadline, () => daemon.Told.OfType<KeeperEvent.Running>().Count() == 2);
+        await Eventually.HoldsAsync("a second Running event", Deadline, () => daemon.Told.OfType<KeeperEvent.Running>().Count() == 2);
         await daemon.StopAsync("other", 7);
 
         Assert.False((await daemon.StoppedAsync(7)).Failed);
@@ -303,7 +303,7 @@ public class ProcessTests
         await using var keeper = await KeeperRun.StartAsync();
         await using var daemon = await keeper.GreetAsync();
 
-        // Descriptor 3 is the shell's own, for what ls prints. The signals above the lowest 28 belong to the C library.
+        // Descriptor 3 is the shell's own pipe for the output of ls. Only the lowest 28 signals are checked, because the others belong to the C library.
         await daemon.StartScriptAsync("web", 1, "echo \"$COLOR in $(pwd) with $(ls /proc/$$/fd | tr '\\n' ' ')$(sed -n 's/SigIgn:.*\\(.......\\)$/ignores \\1/p' /proc/$$/status)\"; sleep 1000", ""","directory":"/usr","environment":{"COLOR":"blue $HOME"}""");
 
         await PrintedAsync(keeper, "web", "blue $HOME in /usr with 0 1 2 3 ignores 0000000");
@@ -322,7 +322,7 @@ public class ProcessTests
             }
             catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
             {
-                return "";   // nothing was printed yet, or a full file has just become the older one
+                return "";   // nothing has been printed yet, or the log has just been rotated
             }
         }
     }

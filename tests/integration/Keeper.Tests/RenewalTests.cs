@@ -5,7 +5,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The lease of an address is renewed from the packet path, so that the rule set does not change.</summary>
+/// <summary>Checks that a virtual IP's nftables lease is renewed by packets, so that a renewal does not modify the rule set.</summary>
 public class RenewalTests
 {
     private const long Minute = 60_000;
@@ -32,8 +32,8 @@ public class RenewalTests
             return TimeProvider.System.GetElapsedTime(since) > lease;
         }, () => keeper.Log);
 
-        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(address));
-        Assert.DoesNotContain("was silent", keeper.Log, StringComparison.Ordinal);
+        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.Answers(address));
+        Assert.DoesNotContain("was blocked briefly", keeper.Log, StringComparison.Ordinal);
         network.Run("nft", "-f", await keeper.WriteAsync("saved.nft", $"flush ruleset\n{network.Run("nft", "list", "ruleset")}"));
     }
 
@@ -49,10 +49,10 @@ public class RenewalTests
         await daemon.RunsAsync(1);
 
         await Eventually.HoldsAsync("a warning", Deadline,
-            () => keeper.Log.Contains("renewed by nftables transactions", StringComparison.Ordinal));
+            () => keeper.Log.Contains("uses nftables transactions for renewal", StringComparison.Ordinal));
 
-        await Eventually.HoldsAsync("the address answer", Deadline, () => network.Answers(TwoHosts.Old));
-        Assert.DoesNotContain("was silent", keeper.Log, StringComparison.Ordinal);
+        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.Answers(TwoHosts.Old));
+        Assert.DoesNotContain("was blocked briefly", keeper.Log, StringComparison.Ordinal);
     }
 
     [NetworkFact]
@@ -70,7 +70,7 @@ public class RenewalTests
         Assert.True(SpinWait.SpinUntil(() => (ticket = renewal.TryIssueTicket()) is not null, Deadline));
         var late = ticket.GetValueOrDefault();
         Assert.True(SpinWait.SpinUntil(() => filter.QueryRemaining(table.BuildTicketQuery(late)) is null, Deadline));
-        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssueTicket() is not null, Deadline));   // a later ticket does not help it
+        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssueTicket() is not null, Deadline));   // issuing a later ticket must not revive the expired one
 
         Assert.False(renewal.TryRedeemTicket(late, RenewalFrames.Timeouts.Count));
 
@@ -110,7 +110,7 @@ public class RenewalTests
         return generation;
     }
 
-    /// <summary>Runs a test with the tables for IPv4, ARP and IPv6, each with a lease of a minute.</summary>
+    /// <summary>Runs a test on each guard table (IPv4, ARP and IPv6), with a one-minute lease.</summary>
     private static void WithEachTable(Action<PacketFilter, GuardTable, PacketRenewal> test)
     {
         using var network = new TwoHosts();

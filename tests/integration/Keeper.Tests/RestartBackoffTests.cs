@@ -1,6 +1,6 @@
 namespace Membership.Keeper.Tests;
 
-/// <summary>The keeper's pause before it restarts a resource that keeps failing.</summary>
+/// <summary>Tests the keeper's backoff delay before it restarts a resource that keeps failing.</summary>
 public sealed class RestartBackoffTests
 {
     private readonly ManualTime _time = new();

@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A keeper that ends, and the next one on the same directory.</summary>
+/// <summary>Tests keeper restarts: one keeper exits, and the next one takes over the same directory.</summary>
 public class RestartTests
 {
     private const string PrintsOn = "trap 'echo told to end; exit 0' TERM; while :; do echo line; sleep 0.01; done";
@@ -93,7 +93,7 @@ public class RestartTests
         var (code, output) = await KeeperRun.ExecuteAsync("--dir", keeper.Directory);
 
         Assert.Equal(ExitCode.BadState, code);
-        Assert.Contains("another keeper serves", output, StringComparison.Ordinal);
+        Assert.Contains("another keeper is already using", output, StringComparison.Ordinal);
         await using var daemon = await keeper.GreetAsync();
     }
 }

@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type ip where another machine of the network has the address.</summary>
+/// <summary>Tests address conflicts, in which another host on the network uses the same address as a virtual IP.</summary>
 public class RivalTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -23,7 +23,7 @@ public class RivalTests
         var stopped = await daemon.StoppedAsync(1);
 
         Assert.True(stopped is { Failed: true, LeaseEnded: false });
-        Assert.Contains($"another machine has it: {network.Hardware(2)}", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains($"by host {network.Hardware(2)}", stopped.Reason, StringComparison.Ordinal);
         Assert.False(network.Has(address));
         Assert.DoesNotContain("membership_", network.Run("nft", "list", "ruleset"), StringComparison.Ordinal);
     }
@@ -40,7 +40,7 @@ public class RivalTests
         network.Claim(TwoHosts.Old);
         var stopped = await daemon.StoppedAsync(1);
 
-        Assert.Contains($"another machine has it: {network.Hardware(2)}", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains($"by host {network.Hardware(2)}", stopped.Reason, StringComparison.Ordinal);
         Assert.False(network.Has(TwoHosts.Old));
     }
 
@@ -55,7 +55,7 @@ public class RivalTests
         await using var daemon = await keeper.GreetAsync();
 
         await daemon.StartAddressAsync(1, address);
-        await Eventually.HoldsAsync("the keeper wait", Deadline, () => keeper.Log.Contains(network.Hardware(2), StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper wait for the other host", Deadline, () => keeper.Log.Contains(network.Hardware(2), StringComparison.Ordinal));
         network.TakeFromNeighbour(address);
         await daemon.RunsAsync(1);
 
@@ -76,7 +76,7 @@ public class RivalTests
 
         await daemon.Link.SendAsync(new KeeperCommand.Announce(), CancellationToken.None);
 
-        await Eventually.HoldsAsync("it announced again", TimeSpan.FromSeconds(3), () => network.Announcements() > before);
+        await Eventually.HoldsAsync("another announcement", TimeSpan.FromSeconds(3), () => network.Announcements() > before);
     }
 
     [NetworkTheory]
@@ -97,9 +97,9 @@ public class RivalTests
         network.Claim(address);
 
         await Eventually.HoldsAsync("one more announcement", TimeSpan.FromSeconds(3), () => network.Announcements() > before);
-        await Eventually.HoldsAsync("the rival named", Deadline, () => keeper.Log.Contains($"{network.Hardware(2)} claims it too", StringComparison.Ordinal), () => keeper.Log);
-        var remark = Assert.Single((await daemon.SeeAsync<KeeperEvent.ScanResult>(static seen => seen.Remarks!.Count > 0)).Remarks!);   // without another look
-        Assert.Equal(("claimed", $"{network.Hardware(2)} claims {address.Split('/')[0]} too"), (remark.Kind, remark.Text));
+        await Eventually.HoldsAsync("the keeper log the conflicting host", Deadline, () => keeper.Log.Contains($"{network.Hardware(2)} also claims it", StringComparison.Ordinal), () => keeper.Log);
+        var remark = Assert.Single((await daemon.SeeAsync<KeeperEvent.ScanResult>(static seen => seen.Remarks!.Count > 0)).Remarks!);   // reported without another scan
+        Assert.Equal(("claimed", $"address conflict: {network.Hardware(2)} also claims {address.Split('/')[0]}"), (remark.Kind, remark.Text));
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
     }
 
@@ -116,12 +116,12 @@ public class RivalTests
         await network.HasAnnouncedAsync();
         network.GiveToNeighbour(address);
         network.Claim(address);
-        await Eventually.HoldsAsync("the rival named", Deadline, () => keeper.Log.Contains("claims it too", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync("the keeper log the conflicting host", Deadline, () => keeper.Log.Contains("also claims it", StringComparison.Ordinal), () => keeper.Log);
 
         var before = network.Announcements();
         network.TakeFromNeighbour(address);
 
-        // While the other machine is there one comes each second; after that six, and no other for a minute.
+        // During the conflict the keeper announces once per second. Afterwards it sends six announcements, and then none for a minute.
         await Eventually.HoldsAsync("five more announcements", Deadline, () => network.Announcements() >= before + 5);
     }
 
@@ -136,7 +136,7 @@ public class RivalTests
         await daemon.StartAddressAsync(1, TwoHosts.Old, "l1");
         await daemon.RunsAsync(1);
 
-        // The answer to a client leaves by the first interface, whose question for the client has the moving address as its sender.
+        // The reply to a client leaves through the first interface, whose ARP request for the client has the virtual IP as its sender.
         var asked = network.CountOwnQuestions(TwoHosts.Old);
         Assert.True(network.Answers(TwoHosts.Old));
         Assert.True(asked() > 0);
@@ -144,7 +144,7 @@ public class RivalTests
         await daemon.StopAsync("web-ip", 1);
 
         Assert.False((await daemon.StoppedAsync(1)).Failed);
-        Assert.DoesNotContain("claims it too", keeper.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("also claims it", keeper.Log, StringComparison.Ordinal);
     }
 
     [NetworkTheory]
@@ -173,6 +173,6 @@ public class RivalTests
 
         await daemon.StartAddressAsync(1, TwoHosts.New);
 
-        await Eventually.HoldsAsync("a router", Deadline, () => network.Ip(2, "neighbour", "show", "fd98::100").Contains("router", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the router flag in the neighbour cache", Deadline, () => network.Ip(2, "neighbour", "show", "fd98::100").Contains("router", StringComparison.Ordinal));
     }
 }

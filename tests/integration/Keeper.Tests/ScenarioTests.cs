@@ -3,7 +3,7 @@ using Membership.KeeperScenarios;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The real keeper plays what the simulated one plays in tests/tools/Simulation.</summary>
+/// <summary>Runs the shared keeper scenarios against the real keeper. tests/tools/Simulation runs the same ones against the simulated keeper.</summary>
 public class ScenarioTests
 {
     private const string Program = "trap 'exit 0' TERM; while :; do sleep 0.02; done";
@@ -52,7 +52,7 @@ public class ScenarioTests
             case var _ when words[0] == "holds": Assert.Equal(last, Assert.Single((await daemon.SeeAsync<KeeperEvent.Inventory>()).Resources, IsThere).Hold); break;
             case var _ when words[0] == "stopped": Assert.False((await daemon.StoppedAsync(last)).LeaseEnded); break;
             case var _ when words[0] == "let": Assert.True((await daemon.StoppedAsync(last)).LeaseEnded); break;
-            default: throw new InvalidOperationException($"nobody knows how to play: {step}");
+            default: throw new InvalidOperationException($"unknown scenario step: {step}");
         }
     }
 

@@ -5,12 +5,12 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type script: what an init script, or one written for heartbeat, puts into the background.</summary>
+/// <summary>Tests the resource type <c>script</c>: services that an init script or a heartbeat resource script starts in the background.</summary>
 public class ScriptTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    /// <summary>Keeps the process id of its service beside itself, as init scripts do; the word before the action is the file's ending.</summary>
+    /// <summary>An init-style script that stores its service's process id in a file next to itself. The argument before the action is that file's extension.</summary>
     private const string Service = """
         #!/bin/sh
         file="$0.$1"
@@ -52,7 +52,7 @@ public class ScriptTests
     {
         await using var keeper = await KeeperRun.StartAsync();
         await using var daemon = await keeper.GreetAsync();
-        var script = await keeper.WriteAsync("service", Service.Replace("exit 3", "exit 32", StringComparison.Ordinal));   // as mountpoint ends
+        var script = await keeper.WriteAsync("service", Service.Replace("exit 3", "exit 32", StringComparison.Ordinal));   // mountpoint exits with this code
 
         await StartAsync(daemon, script, "");
         await daemon.RunsAsync(1);
@@ -74,7 +74,7 @@ public class ScriptTests
         var stopped = await daemon.StoppedAsync(1);
 
         Assert.True(stopped.Failed);
-        Assert.Contains("its status ended with exit code 3 and said: service is not running", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("the status action exited with code 3 and printed: service is not running", stopped.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -94,12 +94,12 @@ public class ScriptTests
         Assert.Contains("the disk is busy", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "web.log")), StringComparison.Ordinal);
     }
 
-    /// <summary>What is no process, like a mounted disk, cannot be killed: nobody else may have it before its script has let it go.</summary>
+    /// <summary>A resource without processes, such as a mounted disk, cannot be killed. No other node may start it until its script has released it.</summary>
     [Theory]
     [InlineData("exit 0")]
-    [InlineData("exit 4")]            // "unknown", in the words of the Linux Standard Base
-    [InlineData("exit 127")]          // a part of the script is not installed
-    [InlineData("kill -KILL $$")]     // as the kernel does when memory is short
+    [InlineData("exit 4")]            // "status unknown" in the Linux Standard Base
+    [InlineData("exit 127")]          // a command that the script needs is not installed
+    [InlineData("kill -KILL $$")]     // simulates the kernel's OOM killer
     public async Task What_cannot_be_killed_is_held_until_its_script_has_stopped_it_and_knows_so(string says)
     {
         await using var keeper = await KeeperRun.StartAsync();
@@ -117,7 +117,7 @@ public class ScriptTests
         await File.WriteAllTextAsync($"{script}.stuck", "");
 
         await daemon.StopAsync("web", 1);
-        await Eventually.HoldsAsync("a second try", Deadline, () => daemon.Told.OfType<KeeperEvent.Stopped>().Any() || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
+        await Eventually.HoldsAsync("a second stop attempt", Deadline, () => daemon.Told.OfType<KeeperEvent.Stopped>().Any() || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
         Assert.Empty(daemon.Told.OfType<KeeperEvent.Stopped>());
 
         File.Delete($"{script}.stuck");
@@ -125,7 +125,7 @@ public class ScriptTests
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
-    /// <summary>As a mount that hangs in the kernel and is done long after the script that began it was killed.</summary>
+    /// <summary>Simulates a mount that hangs in the kernel and completes long after the script that started it was killed.</summary>
     [Fact]
     public async Task What_a_killed_start_finishes_after_its_end_is_stopped_too()
     {
@@ -146,7 +146,7 @@ public class ScriptTests
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
-    /// <summary>As in a container, where nothing but the mark betrays what it has started.</summary>
+    /// <summary>Simulates a container without cgroups, where only the environment marker identifies the processes that a script started.</summary>
     [NetworkFact]
     public async Task It_ends_with_the_lease_also_while_its_status_hangs_and_there_are_no_groups()
     {
@@ -163,7 +163,7 @@ public class ScriptTests
         await StartAsync(daemon, script, ""","check_interval_ms":20,"check_timeout_ms":1000000""");
         await daemon.RunsAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("a question hang", Deadline, () => File.Exists($"{script}.asked"));
+        await Eventually.HoldsAsync("a status query hang", Deadline, () => File.Exists($"{script}.asked"));
 
         keeper.Lease.Write(0);
 
@@ -204,13 +204,13 @@ public class ScriptTests
         var service = await ServiceAsync(script);
 
         keeper.Lease.Write(0);
-        await Eventually.HoldsAsync("its service end", Deadline, () => ProcessEntry.Read(service) is not { IsZombie: false });
+        await Eventually.HoldsAsync("the service process exit", Deadline, () => ProcessEntry.Read(service) is not { IsZombie: false });
 
         await File.WriteAllTextAsync($"{script}.go", "");
         Assert.True((await daemon.StoppedAsync(1)).LeaseEnded);
     }
 
-    /// <summary>The patterns of heartbeat's ResourceManager.</summary>
+    /// <summary>The status text is matched with the same patterns as in heartbeat's ResourceManager.</summary>
     [Theory]
     [InlineData("httpd (pid 12) is running", true)]
     [InlineData("OK", true)]
@@ -266,14 +266,14 @@ public class ScriptTests
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
 
-        Assert.Contains("did not say within 1000 ms", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("did not respond to a status query within 1000 ms", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.Single((await File.ReadAllTextAsync($"{script}.stops")).Trim().Split('\n'));
     }
 
     [Theory]
-    [InlineData("""{"script":"no-such-script"}""", "there is no script no-such-script in /etc/membership/resource.d, /etc/ha.d/resource.d, /etc/init.d")]
-    [InlineData("""{"script":"etc/init.d/x"}""", "script is an absolute path, or a name without a slash")]
-    [InlineData("""{"script":"/bin/false"}""", "script /bin/false cannot be started: its start ended with exit code 1")]
+    [InlineData("""{"script":"no-such-script"}""", "script no-such-script not found in /etc/membership/resource.d, /etc/ha.d/resource.d, /etc/init.d")]
+    [InlineData("""{"script":"etc/init.d/x"}""", "script must be an absolute path or a name without a slash")]
+    [InlineData("""{"script":"/bin/false"}""", "script /bin/false failed to start: the start command exited with code 1")]
     public async Task What_cannot_be_started_is_told_with_its_reason(string settings, string reason)
     {
         await using var keeper = await KeeperRun.StartAsync();

@@ -3,10 +3,10 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A program on a disk that does not answer.</summary>
+/// <summary>Tests a resource whose executable is on an unresponsive disk.</summary>
 public class SilentDiskTests
 {
-    /// <summary>The kernel lets nobody open or execute the file as long as this runs (fcntl(2), "Leases").</summary>
+    /// <summary>A Python script that holds a write lease on a file, so that the kernel blocks any open or exec of it (fcntl(2), "Leases").</summary>
     private const string Holder = """
         import fcntl, signal, sys
         signal.signal(signal.SIGIO, signal.SIG_IGN)
@@ -27,26 +27,26 @@ public class SilentDiskTests
         await daemon.StartScriptAsync("web", 1, $"while [ ! -e {program}.end ]; do sleep 0.01; done; exit 3");
         await daemon.RunsAsync(1);
         var holding = new ProcessStartInfo("python3", ["-c", Holder, program]) { RedirectStandardInput = true, RedirectStandardOutput = true };
-        using var holder = Process.Start(holding)!;   // starts or throws
+        using var holder = Process.Start(holding)!;   // never null: Process.Start throws on failure
         Assert.Equal("held", await holder.StandardOutput.ReadLineAsync());
 
         await daemon.StartAsync("far", 2, $$$"""{"command":["{{{program}}}","one two"],"directory":"/usr","environment":{"a.b":"c"}}""");
-        await Eventually.HoldsAsync("its output be opened, which comes just before", Deadline, () => File.Exists(Path.Combine(keeper.Directory, "output", "2")));
+        await Eventually.HoldsAsync("the output pipe be opened, just before the process is spawned", Deadline, () => File.Exists(Path.Combine(keeper.Directory, "output", "2")));
         await daemon.StartScriptAsync("other", 3, "exec sleep 1000");
         await daemon.RunsAsync(3);
         await daemon.StopAsync("other", 3);
         await daemon.StoppedAsync(3);
         await File.WriteAllTextAsync($"{program}.end", "");
-        Assert.Contains("exit code 3", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("exited with code 3", (await daemon.StoppedAsync(1)).Reason, StringComparison.Ordinal);
 
         holder.StandardInput.Close();
         await holder.WaitForExitAsync();
-        await Eventually.HoldsAsync("it begin", Deadline, () => File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
+        await Eventually.HoldsAsync("the blocked process start", Deadline, () => File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
         Assert.Equal($"{Assert.Single(keeper.Marked())} {program} one two /usr a.b=c\n", await File.ReadAllTextAsync($"{program}.said"));
     }
 }
 
-/// <summary>A test that keeps a file from being opened; where that is not possible it is skipped and says so.</summary>
+/// <summary>Marks a test that blocks a file with a kernel file lease. This needs Python; without it, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class LeaseFactAttribute : FactAttribute
 {

@@ -5,7 +5,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Lines that are wrong, daemons that come and go, and the command line.</summary>
+/// <summary>Tests the keeper's handling of invalid protocol lines, daemon reconnections and command-line arguments.</summary>
 public class SocketTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -45,7 +45,7 @@ public class SocketTests
         }
         catch (IOException)
         {
-            // Closed while it was written.
+            // The keeper closed the connection during the write.
         }
 
         await Assert.ThrowsAnyAsync<Exception>(async () =>
@@ -66,7 +66,7 @@ public class SocketTests
         await using var first = await keeper.GreetAsync();
         await using var second = await keeper.GreetAsync();
 
-        await Eventually.HoldsAsync("the first connection closed", Deadline, () => first.IsLost);
+        await Eventually.HoldsAsync("the first connection close", Deadline, () => first.IsLost);
         await second.StartScriptAsync("web", 1, "sleep 1000");
 
         await second.RunsAsync(1);
@@ -85,9 +85,9 @@ public class SocketTests
     [Theory]
     [InlineData(ExitCode.Ok, "usage:", "--help")]
     [InlineData(ExitCode.Ok, "membership-keeper ", "--version")]
-    [InlineData(ExitCode.Usage, "--dirr is not an option", "--dirr", "x")]
-    [InlineData(ExitCode.Usage, "--dir needs a directory", "--dir")]
-    [InlineData(ExitCode.InputOutput, "cannot serve", "--dir", "/proc/nowhere")]
+    [InlineData(ExitCode.Usage, "unknown option --dirr", "--dirr", "x")]
+    [InlineData(ExitCode.Usage, "--dir requires a directory", "--dir")]
+    [InlineData(ExitCode.InputOutput, "cannot use directory", "--dir", "/proc/nowhere")]
     public async Task The_command_line_answers(int code, string text, params string[] arguments)
     {
         var (ended, output) = await KeeperRun.ExecuteAsync(arguments);

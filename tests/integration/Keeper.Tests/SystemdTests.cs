@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The type systemd, with a real one.</summary>
+/// <summary>Tests the resource type <c>systemd</c> against a real systemd.</summary>
 public class SystemdTests
 {
     private const string Unit = "web.service";
@@ -20,7 +20,7 @@ public class SystemdTests
             await daemon.LookAsync(1);
         }
 
-        Assert.Contains("web: unit web.service is started at boot, where only the cluster may start it. Type: systemctl disable web.service", keeper.Log, StringComparison.Ordinal);
+        Assert.Contains("web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service", keeper.Log, StringComparison.Ordinal);
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         Assert.Equal(0, systemd.Say("is-active", Unit).Code);
@@ -94,7 +94,7 @@ public class SystemdTests
         Assert.NotEqual(0, systemd.Say("is-active", Unit).Code);
     }
 
-    // As Debian has its databases: postgresql.service runs nothing, and each cluster has a unit that belongs to it.
+    // Debian packages its databases this way: postgresql.service runs nothing, and each database cluster has a unit that is PartOf it.
     [SystemdFact]
     public async Task A_unit_that_only_stands_for_others_ends_with_them_and_has_stopped_when_they_have()
     {
@@ -112,7 +112,7 @@ public class SystemdTests
         await daemon.StartAsync("web", 2, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
         await daemon.RunsAsync(2);
         systemd.Say("kill", "--signal=SIGKILL", "main.service");
-        Assert.Contains("main.service, which belongs to it, is failed (signal)", (await daemon.StoppedAsync(2)).Reason, StringComparison.Ordinal);
+        Assert.Contains("its member unit main.service is failed (signal)", (await daemon.StoppedAsync(2)).Reason, StringComparison.Ordinal);
     }
 
     [SystemdFact]
@@ -133,7 +133,7 @@ public class SystemdTests
     private static Task StartAsync(TestDaemon daemon) => daemon.StartAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
 }
 
-/// <summary>A test that starts a systemd of its own; where that is not possible it is skipped and says so.</summary>
+/// <summary>Marks a test that starts a private systemd. Where that is not possible, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class SystemdFactAttribute : FactAttribute
 {

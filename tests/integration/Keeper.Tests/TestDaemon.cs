@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>The daemon's side of a connection: sends commands and keeps all that the keeper tells.</summary>
+/// <summary>Plays the daemon's role on a keeper connection: sends commands and records every event from the keeper.</summary>
 internal sealed class TestDaemon : IAsyncDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
@@ -19,7 +19,7 @@ internal sealed class TestDaemon : IAsyncDisposable
 
     public KeeperConnection Link { get; }
 
-    /// <summary>The keeper has closed the connection.</summary>
+    /// <summary>Whether the keeper has closed the connection.</summary>
     public bool IsLost => _reading.IsCompleted;
 
     public IReadOnlyList<KeeperEvent> Told
@@ -30,24 +30,24 @@ internal sealed class TestDaemon : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a shell script as a resource of the type process.</summary>
+    /// <summary>Starts a shell script as a resource of type <c>process</c>.</summary>
     public Task StartScriptAsync(string name, ulong hold, string script, string more = "", int stopTimeoutMs = 10_000) =>
         StartAsync(name, hold, $$"""{"command":["/bin/sh","-c",{{System.Text.Json.JsonSerializer.Serialize(script)}}]{{more}}}""", stopTimeoutMs);
 
     public async Task StartAsync(string name, ulong hold, string settings, int stopTimeoutMs = 10_000, string type = "process") =>
         Assert.True(await Link.SendAsync(new KeeperCommand.Start(name, hold, type, settings, stopTimeoutMs), CancellationToken.None));
 
-    /// <summary>Starts an address, as 10.0.0.100/24, under the name web-ip.</summary>
-    /// <param name="card">Name of the interface; null: the keeper finds it.</param>
+    /// <summary>Starts a virtual IP, such as 10.0.0.100/24, as the resource web-ip.</summary>
+    /// <param name="card">The network interface, or null to let the keeper choose it.</param>
     public Task StartAddressAsync(ulong hold, string address, string? card = null) =>
         StartAsync("web-ip", hold, $$"""{"address":"{{address}}"{{(card is null ? "" : $",\"interface\":\"{card}\"")}}}""", type: "ip");
 
-    /// <summary>Starts a <see cref="WatchdogFile.Disk"/>.</summary>
-    /// <param name="isExclusive">Null: as an older daemon does.</param>
+    /// <summary>Starts a simulated disk resource from the script <see cref="WatchdogFile.Disk"/>.</summary>
+    /// <param name="isExclusive">Whether the resource is exclusive, or null to omit the field as an older daemon does.</param>
     public async Task StartDiskAsync(string script, bool? isExclusive) =>
         Assert.True(await Link.SendAsync(new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive), CancellationToken.None));
 
-    /// <summary>Names the watchdog of the machine and returns the first answer.</summary>
+    /// <summary>Configures the node's watchdog device and returns the first watchdog status that the keeper reports.</summary>
     public async Task<KeeperEvent.WatchdogStatus> GuardAsync(string device, bool isTrusted = false)
     {
         Assert.True(await Link.SendAsync(new KeeperCommand.ConfigureWatchdog(device, isTrusted), CancellationToken.None));
@@ -56,7 +56,7 @@ internal sealed class TestDaemon : IAsyncDisposable
 
     public async Task StopAsync(string name, ulong hold, long? stopTimeoutMs = null) => Assert.True(await Link.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
 
-    /// <summary>Has it look which of these run though it has not started them.</summary>
+    /// <summary>Requests a scan and returns the names of the targets that are running although the keeper did not start them.</summary>
     public async Task<IReadOnlyList<string>> LookAsync(ulong number, params KeeperCommand.AddScanTarget[] sought)
     {
         foreach (var each in sought) Assert.True(await Link.SendAsync(each, CancellationToken.None));
@@ -68,13 +68,13 @@ internal sealed class TestDaemon : IAsyncDisposable
 
     public Task<KeeperEvent.Stopped> StoppedAsync(ulong hold) => SeeAsync<KeeperEvent.Stopped>(told => told.Hold == hold);
 
-    /// <summary>Waits for the first event of a kind that the condition holds for.</summary>
+    /// <summary>Waits for the first event of the given type that satisfies the condition.</summary>
     public async Task<T> SeeAsync<T>(Func<T, bool>? condition = null)
         where T : KeeperEvent
     {
         T? Find() => Told.OfType<T>().FirstOrDefault(told => condition?.Invoke(told) ?? true);
-        await Eventually.HoldsAsync($"the keeper tell {typeof(T).Name}", Deadline, () => Find() is not null, () => string.Join("; ", Told));
-        return Find()!;   // seen just now
+        await Eventually.HoldsAsync($"the keeper send {typeof(T).Name}", Deadline, () => Find() is not null, () => string.Join("; ", Told));
+        return Find()!;   // not null, because the wait succeeded
     }
 
     public async ValueTask DisposeAsync()

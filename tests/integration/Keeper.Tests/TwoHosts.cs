@@ -6,10 +6,10 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Two hosts on one link, with addresses of both kinds: host 1 has the keeper, host 2 is its neighbour.</summary>
+/// <summary>Two network namespaces on one link, with IPv4 and IPv6. Host 1 runs the keeper, and host 2 is its neighbour.</summary>
 internal sealed partial class TwoHosts : IDisposable
 {
-    /// <summary>An address that neither has, for the keeper.</summary>
+    /// <summary>An address that neither host has, for use as a virtual IP.</summary>
     public const string Old = "10.98.0.100/24";
 
     /// <inheritdoc cref="Old"/>
@@ -24,10 +24,10 @@ internal sealed partial class TwoHosts : IDisposable
         _neighbour = CardOf(2);
     }
 
-    /// <summary>Namespace of the keeper.</summary>
+    /// <summary>The network namespace of the keeper's host.</summary>
     public string Keeper => _network.Namespace(1);
 
-    /// <summary>What ip prints about the network of a host.</summary>
+    /// <summary>Runs <c>ip</c> in a host's network namespace and returns its output.</summary>
     public string Ip(int host, params string[] arguments) => Command.Run("ip", ["-n", _network.Namespace(host), .. arguments]);
 
     /// <summary>Runs a program on the keeper's host.</summary>
@@ -36,12 +36,12 @@ internal sealed partial class TwoHosts : IDisposable
     /// <summary>Runs code in the network namespace of the keeper's host.</summary>
     public void OnKeeper(Action action) => _network.Within(1, action);
 
-    /// <summary>Hardware address of a host.</summary>
+    /// <summary>Returns a host's MAC address.</summary>
     public string Hardware(int host) => Command.Run("ip", "netns", "exec", _network.Namespace(host), "cat", "/sys/class/net/l0/address").Trim();
 
     public void PullCable() => _network.SetCables(1, plugged: false);
 
-    /// <summary>The keeper's host has one more interface in the same network.</summary>
+    /// <summary>Adds another interface on the same network to the keeper's host.</summary>
     public void AddCard(string name)
     {
         Command.Run("ip", "link", "add", name, "netns", Keeper, "type", "veth", "peer", "name", $"v1{name}", "netns", _network.BridgeNamespace);
@@ -49,11 +49,11 @@ internal sealed partial class TwoHosts : IDisposable
         Ip(1, "link", "set", name, "up");
     }
 
-    /// <summary>The neighbour sends what is for the address to an interface of the keeper's host, and need not ask.</summary>
+    /// <summary>Gives the neighbour a permanent cache entry that maps the address to an interface of the keeper's host, so it sends no ARP request.</summary>
     public void Know(string address, string card) =>
         Ip(2, "neighbour", "replace", address.Split('/')[0], "lladdr", Run("cat", $"/sys/class/net/{card}/address").Trim(), "dev", "l0", "nud", "permanent");
 
-    /// <summary>The keeper's host forgets its neighbours, so that it has to ask for them. The result says how often it has asked as this address since.</summary>
+    /// <summary>Flushes the neighbour cache of the keeper's host. Returns a function that counts the host's later ARP requests from this address.</summary>
     public Func<int> CountOwnQuestions(string address)
     {
         var plain = address.Split('/')[0];
@@ -63,20 +63,20 @@ internal sealed partial class TwoHosts : IDisposable
         return Announcements;
     }
 
-    /// <summary>The neighbour has the address too, or no longer.</summary>
+    /// <summary>Adds the address to the neighbour, or removes it again.</summary>
     public void GiveToNeighbour(string address) => Ip(2, ["address", "add", address, "dev", "l0", .. address.Contains(':') ? new[] { "nodad" } : []]);
 
     /// <inheritdoc cref="GiveToNeighbour"/>
     public void TakeFromNeighbour(string address) => Ip(2, "address", "delete", address, "dev", "l0");
 
-    /// <summary>The neighbour tells all that the address is with it.</summary>
+    /// <summary>Makes the neighbour announce that it owns the address.</summary>
     public void Claim(string address) => _network.Within(2, () =>
     {
         using var neighbours = new NeighbourChannel(new SegmentListenerPool(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
         neighbours.Announce();
     });
 
-    /// <summary>Listens on the keeper's host who claims these addresses.</summary>
+    /// <summary>Creates listeners on the keeper's host that detect claims on these addresses.</summary>
     public IReadOnlyList<NeighbourChannel> Listen(IEnumerable<string> addresses)
     {
         List<NeighbourChannel> listeners = [];
@@ -89,23 +89,23 @@ internal sealed partial class TwoHosts : IDisposable
         return listeners;
     }
 
-    /// <summary>From now on <see cref="Announcements"/> counts.</summary>
+    /// <summary>Starts counting the announcements of the address. <see cref="Announcements"/> returns the count.</summary>
     public void CountAnnouncements(string address)
     {
         var plain = address.Split('/')[0];
         Command.Run("ip", "netns", "exec", _network.Namespace(2), "nft", address.Contains(':')
-            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {plain} icmpv6 type nd-neighbor-advert @th,208,48 0x{Hardware(1).Replace(":", "", StringComparison.Ordinal)} counter"   // its own come back to a sender
+            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {plain} icmpv6 type nd-neighbor-advert @th,208,48 0x{Hardware(1).Replace(":", "", StringComparison.Ordinal)} counter"   // filters by MAC address, because a sender also receives its own advertisements
             : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {plain} counter");
     }
 
-    /// <summary>How often the neighbour was told that the address is with the keeper's host.</summary>
+    /// <summary>Returns how many announcements of the address the neighbour has received from the keeper's host.</summary>
     public int Announcements()
     {
         var rules = Command.Run("ip", "netns", "exec", _network.Namespace(2), "nft", "list", "ruleset");
         return int.Parse(CountedPackets().Match(rules).Groups[1].Value, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A table of the packet filter that nobody else may change on the keeper's host, until the result is disposed of.</summary>
+    /// <summary>Creates an nftables table on the keeper's host that no other process can modify until the result is disposed.</summary>
     public IDisposable OwnTable(string name)
     {
         Netlink? owner = null;
@@ -116,16 +116,16 @@ internal sealed partial class TwoHosts : IDisposable
             Assert.Equal(0, owner.Exchange(GuardTable.Transaction([Netlink.Message(10 << 8, Netlink.Request | Netlink.Acknowledge | Netlink.Create, [2, 0, 0, 0],
                 Netlink.Attribute(1, System.Text.Encoding.ASCII.GetBytes(name + '\0')), Netlink.Attribute(2, owned))])));
         });
-        return owner!;   // made above
+        return owner!;   // assigned in the callback above
     }
 
-    /// <summary>Returns when a start has been announced five times, which takes two seconds; the sixth comes by itself six seconds later.</summary>
+    /// <summary>Waits for the first five announcements after a start, which take two seconds. The sixth follows on its own six seconds later.</summary>
     public Task HasAnnouncedAsync() => Eventually.HoldsAsync("five announcements", TimeSpan.FromSeconds(20), () => Announcements() >= 5);
 
-    /// <summary>The keeper's host has the address.</summary>
+    /// <summary>Returns whether the address is configured on the keeper's host.</summary>
     public bool Has(string address) => Ip(1, "address").Contains($" {address} ", StringComparison.Ordinal);
 
-    /// <summary>Does the neighbour get an answer? One that nothing listens there is one.</summary>
+    /// <summary>Returns whether the address responds to a TCP connection attempt from the neighbour. "Connection refused" is the expected response.</summary>
     public bool Answers(string address) =>
         Command.Execute("ip", "netns", "exec", _network.Namespace(2), "timeout", "0.5", "bash", "-c", $"exec 3<>/dev/tcp/{address.Split('/')[0]}/9").Error.Contains("refused", StringComparison.Ordinal);
 

@@ -3,8 +3,8 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Units whose workload runs outside their cgroup: a stop counts only when their stop commands have succeeded.</summary>
-/// <remarks>The workload is a file, which no signal can end. <c>DIR/docker</c> stands for the client of a container engine.</remarks>
+/// <summary>Tests units whose workload runs outside their cgroup. Such a unit counts as stopped only after its stop commands have succeeded.</summary>
+/// <remarks>A file represents the workload, so no signal can stop it. <c>DIR/docker</c> simulates the client of a container engine.</remarks>
 public class UnitStopTests
 {
     private const string Oneshot = "Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload start\n";
@@ -12,10 +12,10 @@ public class UnitStopTests
     private const string Daemon = "ExecStart=DIR/workload run\n";
     private const string Stop = "ExecStop=DIR/workload stop\n";
 
-    /// <summary>A client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.</summary>
+    /// <summary>A container client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.</summary>
     private const string Forwarding = "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
 
-    /// <summary>Its stop waits as long as there is a file <c>slow</c>.</summary>
+    /// <summary>The script that simulates the workload. Its stop action blocks while the file <c>slow</c> exists.</summary>
     private const string Workload = """
         #!/bin/sh
         cd "$(dirname "$0")" || exit
@@ -34,7 +34,7 @@ public class UnitStopTests
     [SystemdTheory]
     [InlineData(Oneshot + Stop)]
     [InlineData(Attached + Stop)]
-    [InlineData(Daemon + Stop)]   // nothing shows that its workload is elsewhere
+    [InlineData(Daemon + Stop)]   // nothing in this unit indicates an external workload
     [InlineData(Daemon + Stop + "KillMode=none")]
     [InlineData(Daemon + "ExecStop=/bin/true\n" + Stop + "KillMode=process")]
     [InlineData(Attached + "ExecStopPost=DIR/workload stop")]
@@ -88,7 +88,7 @@ public class UnitStopTests
         await watchdog.IsFedAsync();
         node.Keeper.Lease.Write(0);
 
-        await node.IsStuckAsync("may still run");
+        await node.IsStuckAsync("may still be running");
         await watchdog.StarvesAsync();
         await node.ResetAsync();
         await watchdog.IsFedAsync();
@@ -232,7 +232,7 @@ public class UnitStopTests
         await daemon.StartAsync("app", 1, $$"""{"script":"{{script}}"}""", stopTimeoutMs: 60_000, type: "script");
         await daemon.RunsAsync(1);
         await daemon.StopAsync("app", 1);
-        await Eventually.HoldsAsync("the stop begin", Deadline, () => !File.Exists($"{script}.pid"));
+        await Eventually.HoldsAsync("the stop action begin", Deadline, () => !File.Exists($"{script}.pid"));
 
         keeper.Lease.Write(0);
 
@@ -240,7 +240,7 @@ public class UnitStopTests
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
-    /// <summary>A systemd with the unit app.service, and a keeper that holds it.</summary>
+    /// <summary>A private systemd with the unit app.service, and a keeper that runs this unit as a resource.</summary>
     private sealed class Node(PrivateSystemd systemd, KeeperRun keeper, TestDaemon daemon) : IAsyncDisposable
     {
         public PrivateSystemd Systemd => systemd;

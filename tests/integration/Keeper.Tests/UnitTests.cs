@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A keeper that is a unit of systemd, which ends it for good or to start it again: a SIGTERM both times.</summary>
+/// <summary>Tests a keeper that runs as a systemd unit. It must distinguish a stop from a restart, although systemd sends SIGTERM for both.</summary>
 public class UnitTests
 {
     private const string Unit = "keeper.service";
@@ -38,14 +38,14 @@ public class UnitTests
         Assert.Equal([program], keeper.Marked());
         string Restarts() => systemd.Say("show", "--property=Restart", "--value", "db").Output.Trim();
         await next.LookAsync(1, new KeeperCommand.AddScanTarget("db", "systemd", """{"unit":"db.service"}"""));
-        await Eventually.HoldsAsync("systemd know that the cluster has db", Deadline, () => Restarts() == "no");
+        await Eventually.HoldsAsync("systemd load the drop-in for db", Deadline, () => Restarts() == "no");
 
         Assert.Equal(0, systemd.Say("stop", "--no-block", Unit).Code);
         await next.SeeAsync<KeeperEvent.Leaving>();
-        Assert.Equal([program], keeper.Marked());   // until the daemon stops it, so that it goes elsewhere in its order
+        Assert.Equal([program], keeper.Marked());   // keeps running until the daemon stops it, so that the handover is orderly
         await next.StopAsync("web", 1);
         await next.StoppedAsync(1);
-        await Eventually.HoldsAsync("the keeper end", Deadline, () => next.IsLost);
+        await Eventually.HoldsAsync("the keeper exit", Deadline, () => next.IsLost);
         Assert.Equal("on-failure", Restarts());
     }
 }

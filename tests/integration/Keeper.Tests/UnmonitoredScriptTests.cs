@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Scripts with <c>monitor: false</c> are called as heartbeat calls them.</summary>
+/// <summary>Checks that scripts with <c>monitor: false</c> are called in the same way as heartbeat calls them.</summary>
 public class UnmonitoredScriptTests
 {
     private const string Exclusive = ""","confirms_stop":true""";
@@ -69,7 +69,7 @@ public class UnmonitoredScriptTests
 
         await daemon.StopAsync("disk", 1);
 
-        // The second stop is the last one within the stop timeout; a third shows that it was not accepted.
+        // The second stop is the last one within the stop timeout, so a third shows that the keeper did not accept the result.
         await Eventually.HoldsAsync("a third stop", Deadline, () => File.ReadAllLines($"{script}.calls").Count(static call => call == "stop") >= 3);
         await File.WriteAllTextAsync($"{script}.repaired", "");
         Assert.False((await daemon.StoppedAsync(1)).Failed);
@@ -105,7 +105,7 @@ public class UnmonitoredScriptTests
         await using (var daemon = await keeper.GreetAsync())
         {
             await daemon.StartAsync("helper", 1, Settings(script, ""), type: "script");
-            await Eventually.HoldsAsync("the start", Deadline, () => File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
+            await Eventually.HoldsAsync("the start action begin", Deadline, () => File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
         }
 
         await keeper.KillKeeperAsync();
@@ -115,7 +115,7 @@ public class UnmonitoredScriptTests
         Assert.StartsWith("status start stop", await CallsAsync(script), StringComparison.Ordinal);
     }
 
-    // Without a #! line, like the helper of the usual NFS recipe.
+    // The script has no #! line, like the helper script in the common NFS setup for heartbeat.
     private static Task<string> WriteAsync(KeeperRun keeper, string body) => keeper.WriteAsync("helper", $"echo \"$1\" >>\"$0.calls\"\n{body}\n");
 
     private static string Settings(string script, string more) =>

@@ -2,7 +2,7 @@ using Membership.Keeper.Watchdog;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Drivers that differ from the usual watchdog: a pretimeout as with hpwdt, and ipmi_watchdog.</summary>
+/// <summary>Tests watchdog drivers with unusual behaviour: those with a pretimeout, such as hpwdt, and ipmi_watchdog.</summary>
 public sealed class WatchdogDriverTests : IDisposable
 {
     private const uint MagicClose = 0x0100;
@@ -72,7 +72,7 @@ public sealed class WatchdogDriverTests : IDisposable
     private void Write(string file, string value)
     {
         var path = Path.Combine(_sysfs, file);
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // every file is in a folder
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // not null: the path always has a directory
         File.WriteAllText(path, value + "\n");
     }
 }

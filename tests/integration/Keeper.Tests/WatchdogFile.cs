@@ -4,10 +4,10 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A watchdog of <c>membership-watched-keeper</c>, and what was done to it.</summary>
+/// <summary>A file that serves as a fake watchdog for <c>membership-watched-keeper</c> and records each operation on it.</summary>
 internal sealed class WatchdogFile
 {
-    /// <summary>A script for a disk that is in use as long as there is a file beside it: nothing can kill it.</summary>
+    /// <summary>A script that simulates a mounted disk with a marker file, so no signal can stop the resource. Its stop has no effect while a <c>.busy</c> file exists.</summary>
     public const string Disk = """
         #!/bin/sh
         case "$2" in
@@ -17,12 +17,12 @@ internal sealed class WatchdogFile
         esac
         """;
 
-    /// <summary>A keeper that feeds does so once a second.</summary>
+    /// <summary>The time without a feed after which feeding counts as stopped. The keeper feeds the watchdog once per second.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    /// <param name="driver">Name, shortest time and traits.</param>
+    /// <param name="driver">The simulated driver: its name, its minimum timeout and its traits.</param>
     public WatchdogFile(KeeperRun keeper, string driver = "timer 1")
     {
         Path = System.IO.Path.Combine(keeper.Directory, $"watchdog{Guid.NewGuid():N}");
@@ -37,15 +37,15 @@ internal sealed class WatchdogFile
 
     private int Feeds => Lines.Count(static line => line.StartsWith("fed ", StringComparison.Ordinal));
 
-    /// <summary>Waits until it is fed twice more.</summary>
+    /// <summary>Waits until the watchdog has been fed two more times.</summary>
     public async Task IsFedAsync()
     {
         var before = Feeds;
         await Eventually.HoldsAsync("the watchdog be fed", Deadline, () => Feeds >= before + 2, () => string.Join("; ", Lines));
     }
 
-    /// <summary>Waits until nobody feeds it any more.</summary>
-    public Task StarvesAsync() => Eventually.HoldsAsync("the watchdog starve", Deadline, () => SinceLastFeed > Silence && !IsDisarmed, () => string.Join("; ", Lines));
+    /// <summary>Waits until the watchdog is no longer fed but is still armed.</summary>
+    public Task StarvesAsync() => Eventually.HoldsAsync("the feeding of the watchdog stop", Deadline, () => SinceLastFeed > Silence && !IsDisarmed, () => string.Join("; ", Lines));
 
     public Task IsDisarmedAsync() => Eventually.HoldsAsync("the watchdog be disarmed", Deadline, () => IsDisarmed, () => string.Join("; ", Lines));
 

@@ -4,7 +4,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>When this machine is reset by its watchdog, and when it is not.</summary>
+/// <summary>Tests watchdog self-fencing: when the keeper feeds the watchdog, and when it lets the watchdog reset the host.</summary>
 public class WatchdogTests
 {
     private static readonly WatchdogTraits Good = new("iTCO_wdt", IsAlarmOnly: false, OutlivesClose: true, IsNoWayOut: false);
@@ -21,7 +21,7 @@ public class WatchdogTests
         var guarded = await daemon.GuardAsync(watchdog.Path);
 
         Assert.Equal(0, guarded.WatchdogMs);
-        Assert.StartsWith($"{watchdog.Path} (timer) resets this machine {seconds} s after it was last fed; it is no proof for the other nodes: nobody keeps it open", guarded.Reason, StringComparison.Ordinal);
+        Assert.StartsWith($"{watchdog.Path} (timer) resets this host {seconds} s after it was last fed; other nodes cannot rely on it for self-fencing: nothing keeps the device open", guarded.Reason, StringComparison.Ordinal);
         await watchdog.IsFedAsync();
     }
 
@@ -35,14 +35,14 @@ public class WatchdogTests
 
         var guarded = await daemon.GuardAsync(watchdog.Path);
 
-        Assert.Contains("cannot wait for 10 s", guarded.Reason, StringComparison.Ordinal);
+        Assert.Contains("does not support a timeout of 10 s", guarded.Reason, StringComparison.Ordinal);
         Assert.True(watchdog.IsDisarmed);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [InlineData(null)]   // an older daemon has started it
+    [InlineData(null)]   // an older daemon, which does not send this field, started the resource
     public async Task After_the_lease_it_is_fed_only_with_nothing_exclusive_left_also_by_a_keeper_that_did_not_start_it(bool? isExclusive)
     {
         await using var keeper = await KeeperRun.StartAsync(isWatched: true);
@@ -80,7 +80,7 @@ public class WatchdogTests
             await first.StartDiskAsync(disk, isExclusive: false);
             await first.RunsAsync(1);
             await first.StartDiskAsync(disk, isExclusive: true);
-            await first.LookAsync(1);   // it has done what came before
+            await first.LookAsync(1);   // the scan result proves that the keeper has processed the earlier commands
         }
 
         await keeper.KillKeeperAsync();
@@ -124,7 +124,7 @@ public class WatchdogTests
         await daemon.RunsAsync(1);
 
         await daemon.Link.SendAsync(new KeeperCommand.ConfigureWatchdog(other.Path, false), CancellationToken.None);
-        await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(told => told.Reason == $"{one.Path} stays armed until nothing is left here that must never run twice");
+        await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(told => told.Reason == $"{one.Path} stays armed until all exclusive resources on this node have stopped");
         await one.IsFedAsync();
         await daemon.StopAsync("disk", 1);
 
@@ -132,7 +132,7 @@ public class WatchdogTests
         await other.IsFedAsync();
         await daemon.Link.SendAsync(new KeeperCommand.ConfigureWatchdog(null, false), CancellationToken.None);
         await other.IsDisarmedAsync();
-        Assert.Equal(0, (await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason == "no watchdog guards this machine")).WatchdogMs);
+        Assert.Equal(0, (await daemon.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason == "no watchdog is armed on this node")).WatchdogMs);
     }
 
     [Fact]
@@ -144,10 +144,10 @@ public class WatchdogTests
         await using (var daemon = await second.GreetAsync()) await daemon.GuardAsync(watchdog.Path);
 
         await using var late = await keeper.GreetAsync();
-        Assert.Contains("another program has it", (await late.GuardAsync(watchdog.Path)).Reason, StringComparison.Ordinal);
+        Assert.Contains("in use by another program", (await late.GuardAsync(watchdog.Path)).Reason, StringComparison.Ordinal);
         Assert.Equal(0, await second.TerminateKeeperAsync());
 
-        await late.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason.Contains("resets this machine 10 s", StringComparison.Ordinal));
+        await late.SeeAsync<KeeperEvent.WatchdogStatus>(static told => told.Reason.Contains("resets this host 10 s", StringComparison.Ordinal));
         await watchdog.IsFedAsync();
     }
 
@@ -160,7 +160,7 @@ public class WatchdogTests
 
         Assert.Null(Against(Good));
         Assert.Contains("softdog", Against(software), StringComparison.Ordinal);
-        Assert.Contains("can be paused, and its watchdog with it (kvm)", Against(Good, pausedBy: "kvm"), StringComparison.Ordinal);
+        Assert.Contains("can be paused together with its watchdog (kvm)", Against(Good, pausedBy: "kvm"), StringComparison.Ordinal);
         Assert.Null(Against(software, pausedBy: "kvm", isTrusted: true));
 
         Assert.Contains("alarm", Against(Good with { IsAlarmOnly = true }, isTrusted: true), StringComparison.Ordinal);
@@ -169,13 +169,13 @@ public class WatchdogTests
         Assert.Contains("below 10 s", WatchdogEligibility.GetIneligibleReason(Good, time - TimeSpan.FromSeconds(1), isStored: true, hypervisor: null, isTrusted: true), StringComparison.Ordinal);
     }
 
-    /// <summary>Of a device that no machine has: were it not refused it would not be found.</summary>
+    /// <summary>Uses a device path that exists on no host, so even a broken safeguard could not arm a real watchdog.</summary>
     [Fact]
     public void Tests_and_what_they_start_open_no_real_one()
     {
         var refusal = Assert.Throws<ResourceException>(static () => new KernelWatchdogProvider().Open("/dev/watchdog-of-no-machine"));
 
-        Assert.Equal("/dev/watchdog-of-no-machine is not opened: MEMBERSHIP_NO_WATCHDOG is set in the environment of the keeper", refusal.Message);
+        Assert.Equal("/dev/watchdog-of-no-machine was not opened because MEMBERSHIP_NO_WATCHDOG is set in the keeper's environment", refusal.Message);
     }
 
     [Fact]
@@ -183,6 +183,6 @@ public class WatchdogTests
     {
         var refusal = Assert.Throws<ResourceException>(static () => KernelWatchdog.FromDescriptor(Posix.Open("/dev/null", Posix.ReadWrite | Posix.CloseOnExec, 0)));
 
-        Assert.StartsWith("/dev/null is no watchdog: ", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith("/dev/null is not a watchdog device: ", refusal.Message, StringComparison.Ordinal);
     }
 }

@@ -5,10 +5,10 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>The rehearsal in docs/operating/fence-agents.md, typed as written, with the sample agent and three real daemons.</summary>
+/// <summary>Runs the fencing rehearsal from docs/operating/fence-agents.md as written, with the sample agent and three real daemons.</summary>
 public sealed partial class FenceRehearsalTests : IDisposable
 {
-    /// <summary>Ends the daemons however the commands end. Only jobs of this shell are signalled.</summary>
+    /// <summary>Shell traps that kill the daemons however the script exits. Only jobs of this shell are signalled.</summary>
     private const string Cleanup =
         "trap 'for job in $(jobs -p); do kill -KILL $job 2>/dev/null || true; done; wait' EXIT; trap 'exit 1' TERM\n";
 
@@ -25,7 +25,7 @@ public sealed partial class FenceRehearsalTests : IDisposable
         var root = DaemonProgram.RepositoryRoot;
         File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
         var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
-        var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // other runs may be under way
+        var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // a random subnet avoids conflicts with concurrent test runs
         var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value))
             .Replace("127.0.77.", network, StringComparison.Ordinal);
         var path = $"{Path.GetDirectoryName(DaemonProgram.Cli)}:{Path.GetDirectoryName(DaemonProgram.Daemon)}:"
@@ -38,7 +38,7 @@ public sealed partial class FenceRehearsalTests : IDisposable
         Assert.True(code == 0, $"{output}{error}{string.Concat(Directory.GetFiles(_folder, "*.log").Select(File.ReadAllText))}");
         Assert.Equal(3, blocks.Count);
         Assert.DoesNotContain("(warning)", error, StringComparison.Ordinal);
-        Assert.Contains("fence_rehearsal (plug n1) says on\n", output, StringComparison.Ordinal);
+        Assert.Contains("fence_rehearsal (plug n1) reports power on\n", output, StringComparison.Ordinal);
         Assert.Matches("n1 by n[23]: ", output);
         Assert.Equal(["n1.off"], Directory.GetFiles(_folder, "*.off").Select(Path.GetFileName));
     }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>A test with a program in Python; skipped, with the way to get it, where Debian's grpcio or the protobuf compiler is missing.</summary>
+/// <summary>Marks a test that runs a Python gRPC client. If Debian's grpcio or the protobuf compiler is missing, the test is skipped with installation instructions.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PythonGrpcFactAttribute : FactAttribute
 {

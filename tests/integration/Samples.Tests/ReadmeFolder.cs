@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>A folder that is prepared by the commands of the first page, taken from there letter by letter; only the place is that of the test.</summary>
+/// <summary>A project folder that is set up by running the README's commands verbatim. Only the folder's path is replaced.</summary>
 public sealed partial class ReadmeFolder : IDisposable
 {
     private static readonly TimeSpan BuildLimit = TimeSpan.FromMinutes(5);
@@ -14,17 +14,17 @@ public sealed partial class ReadmeFolder : IDisposable
 
     public ReadmeFolder() => _prepared = new(Prepare);
 
-    /// <summary>The program below a heading of a document.</summary>
+    /// <summary>Returns the first C# code block under a heading of a document.</summary>
     public static string ProgramOf(string document, string heading) => Blocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
 
-    /// <summary>What is typed below a heading: blocks without a language.</summary>
+    /// <summary>Returns the shell commands under a heading of a document, which are the code blocks without a language tag.</summary>
     public static string[] CommandsOf(string document, string heading) => [.. Blocks(document, heading).Where(static block => block.Language.Length == 0).Select(static block => block.Text)];
 
-    /// <summary>Starts a program that is in the folder.</summary>
-    /// <param name="file">Its name there.</param>
-    /// <param name="program">What is in it.</param>
-    /// <param name="command">As the page says it.</param>
-    /// <param name="socket">Of the daemon that the test means.</param>
+    /// <summary>Writes a program into the folder and starts it.</summary>
+    /// <param name="file">The file name within the folder.</param>
+    /// <param name="program">The program's source code.</param>
+    /// <param name="command">The command that runs the program, as written in the README.</param>
+    /// <param name="socket">The socket of the test's daemon, which replaces the demo socket in the command.</param>
     internal SampleRun Start(string file, string program, string command, string socket)
     {
         Assert.Matches(DemoSocket(), command);
@@ -52,8 +52,8 @@ public sealed partial class ReadmeFolder : IDisposable
         return folder;
     }
 
-    // In the folder above the one that the commands make. What the SDK's package needs is taken from where the build of the tests has it, the package itself from where it
-    // was just made (by the name that the command gives that source), never one that was unpacked on this machine earlier; nothing else is asked.
+    // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come from the test build's package cache.
+    // The SDK package itself comes from the freshly built source (under the name that the README's command gives it), never from a copy unpacked earlier on this host.
     private void LeadToNoRegistry()
     {
         var built = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } named

@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>The programs on the first page and the commands around them, typed in their order.</summary>
+/// <summary>Runs the README's example programs and their shell commands in the documented order.</summary>
 public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IClassFixture<SampleCluster>, IClassFixture<ReadmeFolder>
 {
-    /// <summary>Heading of the program that joins a group.</summary>
+    /// <summary>The README heading above the example that joins a group.</summary>
     public const string FirstProgram = "## From C#";
 
     private const string SecondProgram = "## A lock for the whole cluster";
@@ -18,7 +18,7 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IC
         var program = ReadmeFolder.ProgramOf("README.md", FirstProgram);
         Assert.True(program.Split('\n').Length <= 10, program);
         var commands = ReadmeFolder.CommandsOf("README.md", FirstProgram);
-        Assert.Equal(2, commands.Length);   // before the program and behind it
+        Assert.Equal(2, commands.Length);   // one block before the program and one after it
 
         await using var first = folder.Start("hello.cs", program, commands[1], cluster.Socket(1));
         await first.PrintsAsync("its own message", line => OwnMessage(1).IsMatch(line));

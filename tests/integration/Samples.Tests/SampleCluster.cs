@@ -4,12 +4,12 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>Three daemons for all tests of a class.</summary>
+/// <summary>A cluster of three daemons that all tests of a class share.</summary>
 public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
 {
     private readonly LoopbackCluster _daemons = new(moreConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
 
-    /// <summary>Of the daemons; gone with them.</summary>
+    /// <summary>The daemons' temporary folder, which is deleted with the cluster.</summary>
     public string Folder => _daemons.Folder;
 
     public string Socket(int node) => _daemons.Socket(node);
@@ -18,7 +18,7 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
 
     public void Kill(int node) => _daemons.Kill(node);
 
-    /// <summary>Does something while a daemon is stopped by a signal; returns when that is a member again.</summary>
+    /// <summary>Runs an action while a daemon is suspended by a signal, then resumes the daemon and waits until it has rejoined.</summary>
     public async Task WhileFrozenAsync(int node, Func<Task> act)
     {
         _daemons.Daemon(node).Pause();
@@ -34,11 +34,11 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
         await FormAsync();
     }
 
-    /// <summary>Waits until some program does so for a lock.</summary>
+    /// <summary>Waits until some client is queued for the lock.</summary>
     public async Task WaitsForLockAsync(string name)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = Socket(3) });
-        await Eventually.HoldsAsync($"a program that waits for {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static known => known.Waiting.Count > 0));
+        await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static known => known.Waiting.Count > 0));
     }
 
     public Task FormAsync() => _daemons.FormAsync();

@@ -5,12 +5,12 @@ using Membership.Namespaces;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>A program that runs against one daemon: what it prints, line by line, and what is typed into it.</summary>
+/// <summary>A sample process that is connected to one daemon. Records its output line by line and can write to its standard input.</summary>
 internal sealed class SampleRun : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>That of Debian, which has its packages.</summary>
+    /// <summary>Debian's Python interpreter, which can import the Python packages installed through apt.</summary>
     public const string Python = "/usr/bin/python3";
 
     private readonly Process _process;
@@ -35,22 +35,22 @@ internal sealed class SampleRun : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a sample of samples/.</summary>
+    /// <summary>Starts a C# sample from the samples folder.</summary>
     public static SampleRun Start(string sample, string socket, params string[] arguments)
     {
         string program = Path.Combine(DaemonProgram.RepositoryRoot, "samples", sample, "bin", Metadata("Configuration"), "net10.0", $"{sample}.dll");
         return Start(sample, new ProcessStartInfo("dotnet", [program, .. arguments]) { Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}" } });
     }
 
-    /// <summary>Types a command into a shell, in a folder; it says by itself which daemon it means.</summary>
+    /// <summary>Runs a shell command in a folder. The command itself must select the daemon.</summary>
     public static SampleRun StartCommand(string command, string folder) =>
         Start(command.Trim(), new ProcessStartInfo("bash", ["-euc", command]) { WorkingDirectory = folder });
 
     /// <summary>Starts a sample that is a Python script.</summary>
-    /// <param name="script">Below samples/.</param>
-    /// <param name="modules">Where its modules are.</param>
-    /// <param name="socket">Of its daemon.</param>
-    /// <param name="arguments">Of the script.</param>
+    /// <param name="script">The script's path, relative to the samples folder.</param>
+    /// <param name="modules">The directory of the script's Python modules.</param>
+    /// <param name="socket">The socket of the daemon to connect to.</param>
+    /// <param name="arguments">The script's arguments.</param>
     public static SampleRun StartPython(string script, string modules, string socket, params string[] arguments) =>
         Start(script, new ProcessStartInfo(Python, [Path.Combine(DaemonProgram.RepositoryRoot, "samples", script), .. arguments])
         {
@@ -60,13 +60,13 @@ internal sealed class SampleRun : IAsyncDisposable
     private static SampleRun Start(string name, ProcessStartInfo start)
     {
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
-        // What the test's own build told its environment must not steer another build.
+        // Environment variables set by the test's own build must not affect a build that the sample starts.
         foreach (string variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList()) start.Environment.Remove(variable);
         start.Environment.Remove("NUGET_PACKAGES");
-        return new SampleRun(name, Process.Start(start) ?? throw new InvalidOperationException($"{name} does not start"));
+        return new SampleRun(name, Process.Start(start) ?? throw new InvalidOperationException($"{name} did not start"));
     }
 
-    /// <summary>What the build wrote into this assembly.</summary>
+    /// <summary>Returns an assembly metadata value that the build recorded in the test assembly.</summary>
     public static string Metadata(string key) => typeof(SampleRun).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == key).Value ?? "";
 
     public async Task TypeAsync(string line)
@@ -75,26 +75,26 @@ internal sealed class SampleRun : IAsyncDisposable
         await _process.StandardInput.FlushAsync();
     }
 
-    /// <summary>Waits for a line, printed before or yet to come.</summary>
+    /// <summary>Waits until the output contains the line. A line that was printed earlier also counts.</summary>
     public Task PrintsAsync(string line) => PrintsAsync($"\"{line}\"", printed => printed == line);
 
     public Task PrintsAsync(string what, Func<string, bool> condition) => HoldsAsync(what, lines => lines.Any(condition));
 
-    /// <summary>Waits until the last line is this one.</summary>
+    /// <summary>Waits until the given line is the last line of the output.</summary>
     public Task EndsWithAsync(string line) => HoldsAsync($"\"{line}\" last", lines => lines is [.., var last] && last == line);
 
-    /// <summary>SIGTERM, then the end.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit. Throws if the exit code is not 0.</summary>
     public async Task StopAsync()
     {
         Signal("TERM");
         await _process.WaitForExitAsync().WaitAsync(Patience);
-        if (_process.ExitCode != 0) throw new InvalidOperationException($"{_name} ended with {_process.ExitCode}: {string.Join('\n', Lines)}");
+        if (_process.ExitCode != 0) throw new InvalidOperationException($"{_name} exited with code {_process.ExitCode}: {string.Join('\n', Lines)}");
     }
 
-    /// <summary>Sends a signal by its name without SIG.</summary>
+    /// <summary>Sends a signal, given by its name without the SIG prefix.</summary>
     public void Signal(string name) => Command.Run("kill", $"-{name}", $"{_process.Id}");
 
-    /// <summary>SIGKILL.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public void Kill() => _process.Kill();
 
     public async ValueTask DisposeAsync()

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <content>A lock and a store that checks its tokens, in C# and in Python.</content>
+/// <content>Tests the Ledger sample, in C# and Python: a lock with a store that checks fencing tokens.</content>
 public sealed partial class SampleTests
 {
     [PythonGrpcFact]
@@ -29,15 +29,15 @@ public sealed partial class SampleTests
         Assert.Equal(entries.Count, programs.Sum(static program => program.Lines.Count(static line => line.StartsWith("balance ", StringComparison.Ordinal))));
     }
 
-    /// <summary>Stops a program when it says that it has the lock, until another one has written.</summary>
+    /// <summary>Suspends a process as soon as it reports that it holds the lock, and resumes it after another process has written.</summary>
     private static async Task FreezeWithLockAsync(SampleRun program, SampleRun[] all)
     {
         var seen = program.Lines.Count;
         await program.PrintsAsync("that it has the lock", line => program.Lines.Skip(seen).Any(static later => later.StartsWith("has the lock", StringComparison.Ordinal)));
         program.Signal("STOP");
         var before = all.Except([program]).Sum(static other => other.Lines.Count);
-        await Eventually.HoldsAsync("others go on", Patience, () => all.Except([program]).Sum(static other => other.Lines.Count) > before + 4);
+        await Eventually.HoldsAsync("the other processes continue", Patience, () => all.Except([program]).Sum(static other => other.Lines.Count) > before + 4);
         program.Signal("CONT");
-        await program.PrintsAsync("what became of its entry", line => program.Lines.Skip(seen).Any(static later => !later.StartsWith("has the lock", StringComparison.Ordinal)));
+        await program.PrintsAsync("the outcome of its write", line => program.Lines.Skip(seen).Any(static later => !later.StartsWith("has the lock", StringComparison.Ordinal)));
     }
 }

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <content>The sample that exists in C# and in Python.</content>
+/// <content>Tests the Report sample, in C# and Python, in which clients serve a failover resource.</content>
 public sealed partial class SampleTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -29,17 +29,17 @@ public sealed partial class SampleTests
 
         var starts = programs.SelectMany(Steps).GroupBy(step => step.Number).OrderBy(start => start.Key).ToList();
         Assert.True(starts.Count >= 3, $"{starts.Count} starts");
-        Assert.All(starts.Zip(starts.Skip(1)), pair => Assert.True(pair.First.Max(step => step.At) < pair.Second.Min(step => step.At), $"{pair.First.Key} and {pair.Second.Key} work at the same time"));
+        Assert.All(starts.Zip(starts.Skip(1)), pair => Assert.True(pair.First.Max(step => step.At) < pair.Second.Min(step => step.At), $"{pair.First.Key} and {pair.Second.Key} were active at the same time"));
     }
 
-    /// <summary>The one of these that works.</summary>
+    /// <summary>Waits until one of the processes is doing the work, and returns it.</summary>
     private static async Task<SampleRun> NextAsync(SampleRun[] programs)
     {
-        await Eventually.HoldsAsync("one of them work", Patience, () => programs.Any(program => Steps(program).Any()), () => string.Join("\n---\n", programs.Select(program => string.Join('\n', program.Lines))));
+        await Eventually.HoldsAsync("one of the processes start working", Patience, () => programs.Any(program => Steps(program).Any()), () => string.Join("\n---\n", programs.Select(program => string.Join('\n', program.Lines))));
         return programs.First(program => Steps(program).Any());
     }
 
-    /// <summary>Made from a file of the API by the command that the script's head says.</summary>
+    /// <summary>Generates Python modules from an API proto file, with the command given in the script's header. Returns their directory.</summary>
     private string PythonModules(string api)
     {
         var modules = Directory.CreateDirectory(Path.Combine(cluster.Folder, "python")).FullName;

@@ -2,14 +2,14 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>Each sample runs as a user would run it, several processes at once, against real daemons.</summary>
+/// <summary>Runs each sample as a user would, with several processes at once, against real daemons.</summary>
 public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<SampleCluster>
 {
     [Fact]
     public async Task Print_views_shows_members_and_quorum_and_goes_on_after_a_restart_of_its_daemon()
     {
         await using var sample = SampleRun.Start("PrintViews", cluster.Socket(3));
-        await sample.PrintsAsync("a view of all", line => line.StartsWith("view ", StringComparison.Ordinal) && line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal));
+        await sample.PrintsAsync("a view with all nodes", line => line.StartsWith("view ", StringComparison.Ordinal) && line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal));
         await sample.PrintsAsync("that it is quorate", line => line.StartsWith("quorum yes votes=3/3", StringComparison.Ordinal));
 
         cluster.Kill(3);
@@ -17,7 +17,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         int before = sample.Lines.Count;
         cluster.Start(3);
         await cluster.FormAsync();
-        await sample.PrintsAsync("a later view of all", line => line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal) && sample.Lines.Skip(before).Contains(line));
+        await sample.PrintsAsync("a new view with all nodes", line => line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal) && sample.Lines.Skip(before).Contains(line));
         await sample.StopAsync();
 
         Assert.Equal("stopped", sample.Lines[^1]);
@@ -27,9 +27,9 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     public async Task Chat_shows_everybody_the_same_lines_in_the_same_order()
     {
         await using var ada = SampleRun.Start("Chat", cluster.Socket(1), "ada");
-        await ada.PrintsAsync("that it is there", line => line.StartsWith("* 1 here", StringComparison.Ordinal));
+        await ada.PrintsAsync("that it has joined", line => line.StartsWith("* 1 here", StringComparison.Ordinal));
         await using var bob = SampleRun.Start("Chat", cluster.Socket(2), "bob");
-        await ada.PrintsAsync("that another one came", line => line.StartsWith("* 2 here, came: n2/", StringComparison.Ordinal));
+        await ada.PrintsAsync("that a second member joined", line => line.StartsWith("* 2 here, joined: n2/", StringComparison.Ordinal));
 
         for (int number = 0; number < 20; number++)
         {
@@ -41,7 +41,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await bob.PrintsAsync("ada: line 19");
         await bob.PrintsAsync("bob: line 19");
         await bob.StopAsync();
-        await ada.PrintsAsync("that the other one went", line => line.StartsWith("* 1 here, went: n2/", StringComparison.Ordinal));
+        await ada.PrintsAsync("that the second member left", line => line.StartsWith("* 1 here, left: n2/", StringComparison.Ordinal));
 
         Assert.Equal(40, Said(ada).Count);
         Assert.Equal(Said(ada), Said(bob));
@@ -80,7 +80,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await cluster.WhileFrozenAsync(1, async () =>
         {
             await second.PrintsAsync("leading");
-            Assert.Equal("not leading: the lock is lost", first.Lines[^1]);   // a fifth of a lease before
+            Assert.Equal("not leading: the lock is lost", first.Lines[^1]);   // the old leader stops a fifth of a lease before the new one starts
         });
         await cluster.WaitsForLockAsync("leader");
 
@@ -97,10 +97,10 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await using var first = SampleRun.Start("WorkQueue", cluster.Socket(1));
         await using var second = SampleRun.Start("WorkQueue", cluster.Socket(2));
         await using var watcher = SampleRun.Start("Chat", cluster.Socket(3), "watcher", "work");
-        await watcher.PrintsAsync("all of them", line => line.StartsWith("* 3 here", StringComparison.Ordinal));
+        await watcher.PrintsAsync("that all three members have joined", line => line.StartsWith("* 3 here", StringComparison.Ordinal));
         await watcher.StopAsync();
 
-        // The watcher's going is ordered before the tasks: it has none of them.
+        // The watcher's leave is ordered before the tasks, so no task is assigned to it.
         await using var submitter = SampleRun.Start("WorkQueue", cluster.Socket(3));
         await submitter.TypeAsync("first");
         await SampleRunsAsync(["did first"]);

@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.KeeperScenarios;
 
-/// <summary>One story of <c>scenarios.txt</c>.</summary>
-/// <param name="Name">The promise it shows.</param>
-/// <param name="Steps">What is done, and what must follow.</param>
+/// <summary>One keeper scenario from <c>scenarios.txt</c>, which both the real and the simulated keeper must pass.</summary>
+/// <param name="Name">The guarantee that the scenario demonstrates.</param>
+/// <param name="Steps">The actions and the expected results, in order.</param>
 public sealed record KeeperScenario(string Name, IReadOnlyList<string> Steps)
 {
     public static IReadOnlyList<KeeperScenario> All { get; } = [.. Read()];
@@ -13,7 +13,7 @@ public sealed record KeeperScenario(string Name, IReadOnlyList<string> Steps)
 
     private static IEnumerable<KeeperScenario> Read([CallerFilePath] string here = "")
     {
-        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(here)!, "scenarios.txt")).Where(static line => line.Length > 0 && line[0] != '#').ToList();   // it lies beside this file
+        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(here)!, "scenarios.txt")).Where(static line => line.Length > 0 && line[0] != '#').ToList();   // scenarios.txt is in the same folder as this source file
         for (var first = 0; first < lines.Count;)
         {
             var steps = lines.Skip(first + 1).TakeWhile(static line => line[0] == ' ').Select(static line => line.Trim()).ToList();

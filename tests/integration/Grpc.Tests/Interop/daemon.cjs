@@ -96,7 +96,7 @@ async function* eventsOf(session) {
   const admin = new api.AdminService(address, credentials);
   const denied = await failure(unary(admin, 'Leave', {}));
   assert.strictEqual(denied.code, grpc.status.PERMISSION_DENIED);
-  assert.ok(denied.details.includes('needs the role operate; you are'), denied.details);
+  assert.ok(denied.details.includes('requires the role operate; you are'), denied.details);
   ok('denied');
   const { reason, metadata } = errorInfo(denied);
   assert.deepStrictEqual([reason, metadata.role_needed, metadata.role], ['PERMISSION_DENIED', 'operate', 'app']);

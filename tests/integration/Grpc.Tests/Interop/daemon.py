@@ -66,7 +66,7 @@ with connect(address, tls) as channel:
     expect("end of the session", (list(events), session.code()), ([], grpc.StatusCode.OK))
 
     denied = failure(lambda: channel.unary_unary("/membership.v1.AdminService/Leave", **raw)(b""))
-    expect("denied", (denied.code(), "needs the role operate; you are" in denied.details()), (grpc.StatusCode.PERMISSION_DENIED, True))
+    expect("denied", (denied.code(), "requires the role operate; you are" in denied.details()), (grpc.StatusCode.PERMISSION_DENIED, True))
     reason, facts = error_info(denied)
     expect("denied, in words", (reason, facts["role_needed"], facts["role"]), ("PERMISSION_DENIED", "operate", "app"))
 
