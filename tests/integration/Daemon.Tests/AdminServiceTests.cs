@@ -6,7 +6,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>AdminService over a real Unix socket.</summary>
+/// <summary>Tests AdminService over a real Unix socket.</summary>
 public sealed class AdminServiceTests
 {
     [Fact]
@@ -40,7 +40,7 @@ public sealed class AdminServiceTests
         Assert.Equal((StatusCode.InvalidArgument, "EXPECTED_VOTES"), (nothing.StatusCode, RichError.From(nothing)?.Reason));
         Assert.Equal((StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED"), (tooFew.StatusCode, RichError.From(tooFew)?.Reason));
         Assert.Equal((StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED"), (tooMany.StatusCode, RichError.From(tooMany)?.Reason));
-        Assert.Contains("cease to be quorate", tooMany.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", tooMany.Status.Detail, StringComparison.Ordinal);
         Assert.All(daemons.All, daemon => Assert.Equal((3UL, 3UL), (daemon.Verdicts.Current!.State.Votes, daemon.Verdicts.Current.State.Expected)));
     }
 
@@ -50,12 +50,12 @@ public sealed class AdminServiceTests
         await using var daemons = await TestDaemons.StartAsync(2, quorum: "{ mode: majority, wait_for_all: true }", absent: 1);
         using var channel = daemons[1].Connect();
         await UntilAsync(daemons, state => state is { IsQuorate: false, IsSynchronizing: false } && state.Members.Count(member => member.IsPresent) == 2);
-        var before = daemons[0].Verdicts.Current!.State.Reason;   // there is one, as just seen
+        var before = daemons[0].Verdicts.Current!.State.Reason;   // not null: the wait above saw a quorum state
 
         await new Proto.AdminService.AdminServiceClient(channel).CancelWaitForAllAsync(new Proto.CancelWaitForAllRequest(), deadline: DateTime.UtcNow.AddSeconds(20));
 
         await UntilAsync(daemons, state => state is { IsQuorate: true, Votes: 2, Needed: 2 });
-        Assert.Contains("no record of the cluster", before, StringComparison.Ordinal);
+        Assert.Contains("no saved cluster state", before, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class AdminServiceTests
 
         var answer = await new Proto.AdminService.AdminServiceClient(channel).ReloadAsync(new Proto.ReloadRequest { Apply = true, Everywhere = true });
 
-        Assert.Contains("nodes.n2.id is 7, and n2 runs with 2", Assert.Single(answer.Mistakes).Message, StringComparison.Ordinal);
+        Assert.Contains("nodes.n2.id is 7, but n2 is running with id 2", Assert.Single(answer.Mistakes).Message, StringComparison.Ordinal);
         Assert.False(answer.Applied);
     }
 
@@ -181,12 +181,12 @@ public sealed class AdminServiceTests
         await TestDaemon.WriteKeysAsync(KeyFileOf(daemons[0]), $"1 active {TestDaemon.Secret("k")}", $"2 accepted {TestDaemon.Secret("other")}");
         var taken = await admin.ReloadAsync(new Proto.ReloadRequest { Apply = true });
 
-        Assert.Contains("lacks key 1, with which n2 seal now", Assert.Single(refused.Mistakes).Message, StringComparison.Ordinal);
+        Assert.Contains("does not contain key 1, which is still in use by n2", Assert.Single(refused.Mistakes).Message, StringComparison.Ordinal);
         Assert.Equal((false, true), (refused.Applied, taken.Applied));
         Assert.Equal(2, daemons[0].Reload.Keys.Count);
     }
 
-    private static string KeyFileOf(TestDaemon daemon) => Path.Combine(Path.GetDirectoryName(daemon.File)!, "k");   // a file in a directory
+    private static string KeyFileOf(TestDaemon daemon) => Path.Combine(Path.GetDirectoryName(daemon.File)!, "k");   // the path includes a directory
 
     private static async Task UntilAsync(TestDaemons daemons, Func<Quorum.QuorumState, bool> condition)
     {

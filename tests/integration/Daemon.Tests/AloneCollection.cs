@@ -1,13 +1,12 @@
 namespace Membership.Daemon.Tests;
 
-/// <summary>Classes that run one after the other and beside no other.</summary>
+/// <summary>The xUnit collection for test classes that must not run in parallel with any other test.</summary>
 /// <remarks>
-/// Some start processes: one that is being started holds this one's open files for a moment, locks of state directories among them. Others measure what is of the whole
-/// process, as its memory, or let real threads keep pace with real time, which they do where nobody else wants the processors.
+/// Some of these tests start processes. A starting child process briefly holds this process's open files, including the locks on state directories. Other tests measure process-wide values such as memory use, or need real threads to keep up with real time, which requires otherwise idle CPUs.
 /// </remarks>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class AloneCollection
 {
-    /// <summary>Of the collection.</summary>
+    /// <summary>The name of the collection.</summary>
     public const string Name = "alone";
 }

@@ -6,11 +6,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>Failures are reported to the whole process, so no daemon of another test may run meanwhile.</summary>
+/// <summary>Disables parallel execution: background failures are reported process-wide, so no other test's daemon may run at the same time.</summary>
 [CollectionDefinition(nameof(BackgroundLogTests), DisableParallelization = true)]
 public sealed class BackgroundLogIsolation;
 
-/// <summary>What becomes of the exception of a task that nobody awaits.</summary>
+/// <summary>Tests how exceptions from tasks that are never awaited are handled.</summary>
 [Collection(nameof(BackgroundLogTests))]
 public sealed class BackgroundLogTests : IDisposable
 {

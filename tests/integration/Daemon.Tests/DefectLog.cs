@@ -6,18 +6,18 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Tests;
 
 /// <summary>
-/// The logger of a server in this process. It passes what is logged with an exception on to <see cref="UnexpectedErrors"/>.
+/// The logger for an in-process server. Forwards each log message, with its exception, to <see cref="UnexpectedErrors"/>.
 /// </summary>
 internal sealed class DefectLog(UnexpectedErrors errors) : ILoggerProvider, ILogger
 {
-    /// <summary>Loggers with the filters of a real daemon.</summary>
+    /// <summary>Creates a logger factory with the same log filters as a real daemon.</summary>
     public static ILoggerFactory Create(UnexpectedErrors errors) => LoggerFactory.Create(logging =>
     {
         LogSetup.AddFilters(logging, LogLevel.Warning);
         logging.AddProvider(new DefectLog(errors));
     });
 
-    /// <summary>Waits for the end of a ring thread and inspects the message that a real daemon would log.</summary>
+    /// <summary>Waits for a ring thread to exit and inspects the exit message that a real daemon would log.</summary>
     public static async Task InspectExitAsync(RingHost host, UnexpectedErrors errors) => errors.Inspect((await host.Completion).Message);
 
     public ILogger CreateLogger(string categoryName) => this;
@@ -32,6 +32,6 @@ internal sealed class DefectLog(UnexpectedErrors errors) : ILoggerProvider, ILog
 
     public void Dispose()
     {
-        // Holds nothing; a provider has to have it.
+        // There is nothing to release, but ILoggerProvider requires this method.
     }
 }

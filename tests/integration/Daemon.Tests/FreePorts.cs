@@ -3,16 +3,16 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>Ports that nobody takes between the test that asks and the daemon that binds.</summary>
-/// <remarks>They lie below the range from which the kernel draws ports for everybody else (32768 to 60999, ip(7)), and are given to one test of this process only.</remarks>
+/// <summary>Allocates ports that stay free between a test's request and the daemon's bind.</summary>
+/// <remarks>The ports are below the kernel's ephemeral range (32768 to 60999, see ip(7)), and each is given to only one test of this process.</remarks>
 internal static class FreePorts
 {
     private const int First = 20000;
     private const int Count = 12000;
 
-    private static int _drawn = Random.Shared.Next(Count);   // two processes rarely begin at the same place, and both look
+    private static int _drawn = Random.Shared.Next(Count);   // a random start makes collisions between test processes rare; each also probes the port
 
-    /// <summary>A port of an address on which neither UDP nor TCP is bound.</summary>
+    /// <summary>Returns an endpoint on the given address whose port is free for both UDP and TCP.</summary>
     public static IPEndPoint Next(IPAddress address)
     {
         for (var tried = 0; tried < Count; tried++)

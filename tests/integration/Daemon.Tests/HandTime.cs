@@ -1,11 +1,11 @@
 namespace Membership.Daemon.Tests;
 
-/// <summary>Time that passes when a test says so, timers included. Any thread.</summary>
+/// <summary>A fake clock whose time and timers advance only when the test advances them. Thread-safe.</summary>
 internal sealed class HandTime : TimeProvider
 {
     private readonly Lock _gate = new();
     private readonly List<HandTimer> _armed = [];
-    private long _now = TimeSpan.TicksPerSecond;   // not zero, which stands for "never" in places
+    private long _now = TimeSpan.TicksPerSecond;   // starts above zero, because some code uses zero to mean "never"
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -13,7 +13,7 @@ internal sealed class HandTime : TimeProvider
 
     public override DateTimeOffset GetUtcNow() => new(GetTimestamp() + new DateTime(2026, 1, 1).Ticks + ClockAhead.Ticks, TimeSpan.Zero);
 
-    /// <summary>Somebody has set the clock of this machine so far ahead.</summary>
+    /// <summary>The offset added to the wall clock, to simulate a host whose clock is set ahead.</summary>
     public TimeSpan ClockAhead { get; set; }
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -23,7 +23,7 @@ internal sealed class HandTime : TimeProvider
         return timer;
     }
 
-    /// <summary>Lets time pass. Timers fire in the order in which they are due, each at its own time, before this returns.</summary>
+    /// <summary>Advances the clock. Before this method returns, due timers fire in order, each with the clock at its due time.</summary>
     public void Pass(TimeSpan time)
     {
         var end = _now + time.Ticks;
@@ -53,7 +53,7 @@ internal sealed class HandTime : TimeProvider
     {
         public long DueAt { get; set; }
 
-        /// <summary>Zero or less: it fires once.</summary>
+        /// <summary>The repeat interval. Zero or less means that the timer fires once.</summary>
         public TimeSpan Period { get; set; }
 
         public void Fire() => callback(state);
@@ -63,7 +63,7 @@ internal sealed class HandTime : TimeProvider
             lock (time._gate)
             {
                 time._armed.Remove(this);
-                if (dueTime >= TimeSpan.Zero) time.Arm(this, dueTime, period);   // negative: never
+                if (dueTime >= TimeSpan.Zero) time.Arm(this, dueTime, period);   // a negative due time disables the timer
                 return true;
             }
         }

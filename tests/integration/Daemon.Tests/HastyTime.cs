@@ -1,10 +1,10 @@
 namespace Membership.Daemon.Tests;
 
-/// <summary>The system's time, but its timers run so many times faster: limits of seconds pass in a test, durations stay true.</summary>
+/// <summary>The system clock with timers that fire faster by the given factor. Timeouts of several seconds expire quickly in a test, while measured durations stay real.</summary>
 internal sealed class HastyTime(int factor) : TimeProvider
 {
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         System.CreateTimer(callback, state, Shorter(dueTime), Shorter(period));
 
-    private TimeSpan Shorter(TimeSpan time) => time > TimeSpan.Zero ? time / factor : time;   // negative: never
+    private TimeSpan Shorter(TimeSpan time) => time > TimeSpan.Zero ? time / factor : time;   // a negative value means infinite
 }

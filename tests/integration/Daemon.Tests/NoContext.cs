@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>Of a call that nobody cancels.</summary>
+/// <summary>A stub gRPC call context for a call that is never cancelled.</summary>
 internal sealed class NoContext : ServerCallContext
 {
     protected override string MethodCore => "";
@@ -25,7 +25,7 @@ internal sealed class NoContext : ServerCallContext
 
     protected override IDictionary<object, object> UserStateCore { get; } = new Dictionary<object, object>();
 
-    protected override AuthContext AuthContextCore => throw new NotSupportedException("nobody is authenticated here");
+    protected override AuthContext AuthContextCore => throw new NotSupportedException("the stub call context has no authentication");
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
 

@@ -1,11 +1,11 @@
 namespace Membership;
 
-/// <summary>A test that needs root; skipped, with the reason, without.</summary>
-/// <remarks>What runs whole clusters in namespaces needs more, and has an attribute of its own that looks for that.</remarks>
+/// <summary>Marks a test that needs root. For any other user the test is skipped with a reason.</summary>
+/// <remarks>Tests that run whole clusters in network namespaces have further requirements, which a separate attribute checks.</remarks>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class RootFactAttribute : FactAttribute
 {
-    /// <param name="why">What the test does that needs root, as <c>mounts a file system</c>.</param>
+    /// <param name="why">The action that needs root, such as <c>mounts a file system</c>.</param>
     public RootFactAttribute(string why)
     {
         if (Environment.UserName != "root") Skip = $"{why}, which needs root";

@@ -24,17 +24,17 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>Some nodes of one cluster in this process: real sockets on loopback, real gRPC over a Unix socket each.</summary>
+/// <summary>An in-process test cluster. The nodes use real loopback sockets, and each serves gRPC on its own Unix socket.</summary>
 internal sealed class TestDaemons : IAsyncDisposable
 {
-    /// <summary>Nothing in these tests takes longer.</summary>
+    /// <summary>The timeout for every wait in these tests.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-daemons-");
 
     private TestDaemons(TestDaemon[] all) => All = all;
 
-    /// <summary>In the order of their ids, from 1.</summary>
+    /// <summary>The running nodes, ordered by id. Ids start at 1.</summary>
     public TestDaemon[] All { get; private set; }
 
     /// <summary>Unexpected exceptions of all nodes. Disposing throws for those that the test has not declared.</summary>
@@ -42,18 +42,18 @@ internal sealed class TestDaemons : IAsyncDisposable
 
     public TestDaemon this[int index] => All[index];
 
-    /// <summary>Starts so many nodes and waits until they are one ring.</summary>
-    /// <param name="count">Nodes that run.</param>
-    /// <param name="time">Of the services; null: the system's.</param>
-    /// <param name="quorum">Value of <c>quorum</c> in the configuration; null: it says nothing.</param>
-    /// <param name="absent">Nodes of the configuration that do not run.</param>
-    /// <param name="memberships">Memberships a node takes; null: as in the daemon.</param>
+    /// <summary>Starts the nodes and waits until they have formed one ring.</summary>
+    /// <param name="count">The number of nodes to start.</param>
+    /// <param name="time">The clock for the gRPC services, or null for the system clock.</param>
+    /// <param name="quorum">The value of <c>quorum</c> in the configuration, or null to omit the key.</param>
+    /// <param name="absent">The number of additional nodes that are configured but not started.</param>
+    /// <param name="memberships">The maximum number of local group memberships per node, or null for the daemon's default.</param>
     public static async Task<TestDaemons> StartAsync(int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? memberships = null)
     {
         var daemons = new TestDaemons([]);
         using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var port = ((IPEndPoint)free.LocalEndPoint!).Port;   // bound
+        var port = ((IPEndPoint)free.LocalEndPoint!).Port;   // not null after Bind
         var text = new StringBuilder($"cluster: web\nkey_file: k\ntiming: lan\n{(quorum is null ? "" : $"quorum: {quorum}\n")}nodes:\n");
         for (var id = 1; id <= count + absent; id++) text.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{port}\"] }}\n");
         var list = new List<TestDaemon>();
@@ -87,7 +87,7 @@ internal sealed class TestDaemons : IAsyncDisposable
     }
 }
 
-/// <summary>One node with its services.</summary>
+/// <summary>One in-process node with its gRPC services.</summary>
 internal sealed class TestDaemon : IAsyncDisposable
 {
     private readonly CancellationTokenSource _leaving = new();
@@ -105,20 +105,20 @@ internal sealed class TestDaemon : IAsyncDisposable
 
     public GroupApi Groups { get; private set; } = null!;   // set by StartAsync
 
-    /// <summary>What it logs.</summary>
+    /// <summary>Records the node's log messages.</summary>
     public Access.RecordingLog Log { get; } = new();
 
     public QuorumHistory Verdicts { get; }
 
     public PendingChanges Changes { get; } = new();
 
-    /// <summary>Reads its files again.</summary>
+    /// <summary>Reloads the node's configuration file and key file.</summary>
     public ConfigurationReload Reload { get; private set; } = null!;   // set by StartAsync
 
-    /// <summary>The configuration file.</summary>
+    /// <summary>The path of the configuration file.</summary>
     public string File { get; private set; } = "";
 
-    /// <summary>Ends when the service was asked to leave.</summary>
+    /// <summary>Completes when the admin service receives a request to leave the cluster.</summary>
     public TaskCompletionSource AskedToLeave { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public string Socket { get; private set; } = "";
@@ -127,7 +127,7 @@ internal sealed class TestDaemon : IAsyncDisposable
 
     public Proto.GroupService.GroupServiceClient Client(GrpcChannel channel) => new(channel);
 
-    /// <summary>A connection of its own.</summary>
+    /// <summary>Opens a new gRPC channel to this node.</summary>
     public GrpcChannel Connect() => UnixChannel.Open(Socket, maxReceiveBytes: 64 * 1024 * 1024);
 
     public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory,
@@ -152,7 +152,7 @@ internal sealed class TestDaemon : IAsyncDisposable
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id };
         daemon.Host = RingHost.Start(options, start, new AesGcmSuite(), observer, daemon._state);
 
-        daemon._lanes = new FastPathListener(daemon.Socket + FastPathListener.Suffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // it has sockets
+        daemon._lanes = new FastPathListener(daemon.Socket + FastPathListener.Suffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // Clients is not null: this host uses real sockets
         daemon.Groups = new GroupApi(new GroupServices(self.Id, boot.Short, daemon.Host, hub, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new SlowClientLog(daemon.Log, time)) { FastPath = daemon._lanes }, daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new ProtoQuorum(current, new ProtoViews(current));
@@ -173,17 +173,17 @@ internal sealed class TestDaemon : IAsyncDisposable
         return daemon;
     }
 
-    /// <summary>A secret of a key file.</summary>
+    /// <summary>Derives a base64 secret for a key file from a seed string.</summary>
     public static string Secret(string of) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(of)));
 
-    /// <summary>Writes a key file that the daemon may read.</summary>
+    /// <summary>Writes a key file with mode 0600, so that the daemon accepts it.</summary>
     public static async Task WriteKeysAsync(string path, params string[] lines)
     {
         await System.IO.File.WriteAllLinesAsync(path, lines);
         System.IO.File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
-    /// <summary>Waits for a regular view with so many members.</summary>
+    /// <summary>Waits for a regular view with the given number of members.</summary>
     public Task UntilMembersAsync(int count) => _views.UntilAsync(() => _views.LastRegular?.View.Members.Count == count, TestDaemons.Limit);
 
     /// <summary>Leaves the cluster as SIGTERM does.</summary>

@@ -6,14 +6,14 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>The check by which the harnesses fail a test whose daemon has logged an unexpected exception.</summary>
+/// <summary>Tests the check that makes a test harness fail a test when its daemon has logged an unexpected exception.</summary>
 public sealed class UnexpectedErrorsTests
 {
     [Theory]
     [InlineData(true, "2026-01-01T00:00:00.000Z fail: Membership.Grpc.Server.Calls.CallGuard[6900] The call failed")]
     [InlineData(true, "<3>Membership.Grpc.Server.Calls.CallGuard[6900] The call failed")]
     [InlineData(true, """{"EventId":6900,"LogLevel":"Error"}""")]
-    [InlineData(true, "membership-keeper: stopped by a mistake in the program; please report it:")]
+    [InlineData(true, "membership-keeper: stopped by an internal error; please report it:")]
     [InlineData(true, "Unhandled exception. System.OverflowException: TimeSpan overflowed")]
     [InlineData(true, "2026-01-01T00:00:00.000Z warn: Kestrel[13] failed System.IO.IOException: x    at Membership.Daemon.Page.Serve()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z dbug: Kestrel[19] reset System.IO.IOException: x    at System.Net.Sockets.Socket.Read()")]

@@ -10,7 +10,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>A daemon of one node as its command line starts it, in this process: what its parts do together.</summary>
+/// <summary>Tests how the daemon's components work together, using an in-process single-node daemon started from a command line.</summary>
 public sealed class WholeDaemonTests : IAsyncLifetime
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -43,7 +43,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         using var limit = new CancellationTokenSource(Limit);
         while (!await IsServedAsync())
         {
-            if (_daemon.IsCompleted) await _daemon;   // tells why it could not start
+            if (_daemon.IsCompleted) await _daemon;   // rethrows the startup error
             await Task.Delay(5, limit.Token);
         }
     }
@@ -82,7 +82,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         }
     }
 
-    /// <summary>The values of one metric, as the page has them.</summary>
+    /// <summary>Returns the lines of one metric from the daemon's /metrics endpoint.</summary>
     private async Task<IEnumerable<string>> MetricAsync(string name)
     {
         using var page = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_page}"), Timeout = Limit };

@@ -4,7 +4,7 @@ using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>What <c>--check-config</c> learns from the fence agents of this machine, and from files with passwords.</summary>
+/// <summary>Tests how <c>--check-config</c> validates the locally installed fence agents and their secret files.</summary>
 public sealed class AgentCheckTests : IDisposable
 {
     private static readonly string StandIn = Path.GetFullPath("../../../support/StandIns/fence_standin", Folder());
@@ -16,8 +16,8 @@ public sealed class AgentCheckTests : IDisposable
     [Theory]
     [InlineData("ip: a, plug: 1, state_dir: /s")]
     [InlineData("ipaddr: a, port: 1, state_dir: /s")]
-    [InlineData("ip: a, plugg: 1, state_dir: /s", "8:7: nodes[0].fence.plug is missing. AGENT does nothing without it.", "11:14: nodes[0].fence.plugg is no parameter of AGENT. Did you mean plug?")]
-    [InlineData("ip: a, plug: 1, state_dir: /s, zzz: 1", "13:12: nodes[0].fence.zzz is no parameter of AGENT. Its parameters: AGENT -o metadata")]
+    [InlineData("ip: a, plugg: 1, state_dir: /s", "8:7: nodes[0].fence.plug is missing. AGENT requires this parameter.", "11:14: nodes[0].fence.plugg is not a parameter of AGENT. Did you mean plug?")]
+    [InlineData("ip: a, plug: 1, state_dir: /s, zzz: 1", "13:12: nodes[0].fence.zzz is not a parameter of AGENT. List its parameters with: AGENT -o metadata")]
     public async Task Parameters_are_held_against_what_the_agent_says_of_itself(string words, params string[] expected)
     {
         var (code, errors) = await CheckAsync(StandIn, words);
@@ -27,12 +27,12 @@ public sealed class AgentCheckTests : IDisposable
     }
 
     [Theory]
-    [InlineData("#!/bin/sh\necho '<resource-agent name=\"x\"><parameter name=\"ip\"/><actions><action name=\"off\"/></actions></resource-agent>'\n", 78, "which cannot say whether the machine is off, so that nobody could rely on it. Name another agent.")]
-    [InlineData("#!/bin/sh\necho This is no XML\necho No module named pycurl >&2\n", 0, "here it prints no metadata but \"No module named pycurl\"")]
-    [InlineData("#!/bin/sh\n", 0, "here it prints no metadata.")]
-    [InlineData("#!/bin/sh\nexec head -c 100000000 /dev/zero\n", 0, "here it prints more than 256KiB.")]
-    [InlineData("#!/no/such/python\n", 0, "here it cannot be started: ")]
-    [InlineData(null, 0, "which this machine does not have. Copy it to each node. (warning)")]
+    [InlineData("#!/bin/sh\necho '<resource-agent name=\"x\"><parameter name=\"ip\"/><actions><action name=\"off\"/></actions></resource-agent>'\n", 78, "which cannot report whether a node is off, so fencing cannot be verified. Use another agent.")]
+    [InlineData("#!/bin/sh\necho This is no XML\necho No module named pycurl >&2\n", 0, "because it prints no metadata, only \"No module named pycurl\"")]
+    [InlineData("#!/bin/sh\n", 0, "because it prints no metadata.")]
+    [InlineData("#!/bin/sh\nexec head -c 100000000 /dev/zero\n", 0, "because it prints more than 256KiB.")]
+    [InlineData("#!/no/such/python\n", 0, "because it cannot be started: ")]
+    [InlineData(null, 0, "which is not installed on this host. Copy it to each node. (warning)")]
     public async Task An_agent_that_says_nothing_useful_is_named_and_does_not_make_the_file_wrong(string? script, int code, string expected)
     {
         var agent = Path.Combine(_folder, "agent");
@@ -54,9 +54,9 @@ public sealed class AgentCheckTests : IDisposable
 
         var answer = (await AgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
 
-        Assert.Equal((true, "does not answer within 2s"), (answer.IsInstalled, answer.Problem));
+        Assert.Equal((true, "did not respond within 2s"), (answer.IsInstalled, answer.Problem));
         var id = File.ReadAllText(child).Trim();
-        Assert.True(!File.Exists($"/proc/{id}/stat") || File.ReadAllText($"/proc/{id}/stat").Contains(") Z ", StringComparison.Ordinal), "its child still runs");
+        Assert.True(!File.Exists($"/proc/{id}/stat") || File.ReadAllText($"/proc/{id}/stat").Contains(") Z ", StringComparison.Ordinal), "the agent's child process is still running");
     }
 
     [Fact]
@@ -65,12 +65,12 @@ public sealed class AgentCheckTests : IDisposable
         var secret = Path.Combine(_folder, "ipmi.secret");
         const string Words = "ip: a, plug: 1, state_dir: /s, secret_file: ipmi.secret";
 
-        Assert.Contains("does not exist here: this node could not switch the machine off", (await CheckAsync(StandIn, Words)).Errors, StringComparison.Ordinal);
+        Assert.Contains("does not exist on this host, so this node cannot use the device", (await CheckAsync(StandIn, Words)).Errors, StringComparison.Ordinal);
         File.WriteAllText(secret, "hunter2\n");
         File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         var (code, errors) = await CheckAsync(StandIn, Words);
         Assert.Equal(ExitCode.Configuration, code);
-        Assert.Equal([$"{secret}: the file with a password has mode 0640, so that others than its owner may use it. Run: chmod 0600 {secret}"], Lines(errors));
+        Assert.Equal([$"{secret}: the fence device's secret file has mode 0640, which gives other users access to it. Run: chmod 0600 {secret}"], Lines(errors));
         File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         Assert.Equal((0, ""), await CheckAsync(StandIn, Words));
     }
@@ -88,7 +88,7 @@ public sealed class AgentCheckTests : IDisposable
               {words.Replace(", ", "\n      ", StringComparison.Ordinal)}
         """;
 
-    // Without the warning that there is no key, which is not what these tests are about.
+    // Omits the warning about the missing key file, which is irrelevant to these tests.
     private async Task<(int Code, string Errors)> CheckAsync(string agent, string words)
     {
         var file = Path.Combine(_folder, "m.yaml");
@@ -106,5 +106,5 @@ public sealed class AgentCheckTests : IDisposable
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    private static string Folder([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;   // a file has a folder
+    private static string Folder([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;   // a source file path always has a directory
 }

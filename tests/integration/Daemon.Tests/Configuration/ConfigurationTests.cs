@@ -118,7 +118,7 @@ public sealed class ConfigurationTests
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Example), "n4");
 
         var mistake = Assert.Single(result.Errors);
-        Assert.Equal("m.yaml:6:3: nodes has no node n4, the name of this node, only n1, n3, n2. Add it, or start with --node n1.", mistake.ToString());
+        Assert.Equal("m.yaml:6:3: nodes does not include this node, n4; it lists only n1, n3, n2. Add the node, or start with --node n1.", mistake.ToString());
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class ConfigurationTests
     {
         var result = ConfigurationReader.Read("m.yaml", [.. "cluster: web\nkey_file: "u8, 0xff, (byte)'\n'], null);
 
-        Assert.Equal("m.yaml:2:11: byte 0xff is not UTF-8. Save the file as UTF-8.", Assert.Single(result.Errors).ToString());
+        Assert.Equal("m.yaml:2:11: byte 0xff is not valid UTF-8. Save the file as UTF-8.", Assert.Single(result.Errors).ToString());
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class ConfigurationTests
     {
         var result = Read("a: " + new string('[', 200_000));
 
-        Assert.Contains("nested deeper than 16", Assert.Single(result.Errors).Text, StringComparison.Ordinal);
+        Assert.Contains("nested more than 16 levels deep", Assert.Single(result.Errors).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class ConfigurationTests
         var result = Read(string.Concat(Enumerable.Range(0, 300).Select(i => $"zz{i}: 1\n")));
 
         Assert.Equal(ConfigurationErrorList.MaxListed + 1, result.Errors.Count);
-        Assert.Contains("more mistakes are not listed", result.Errors[^1].Text, StringComparison.Ordinal);
+        Assert.Contains("more errors are not listed", result.Errors[^1].Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -235,7 +235,7 @@ public sealed class ConfigurationTests
 
         var warning = Assert.Single(Read(With(two)).Warnings);
 
-        Assert.Contains("the loss of either one is the loss of quorum", warning.Text, StringComparison.Ordinal);
+        Assert.Contains("quorum is lost when either node fails", warning.Text, StringComparison.Ordinal);
         Assert.Equal(4, warning.Line);
     }
 

@@ -9,7 +9,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Fence devices with which the daemon starts, and what <c>config check</c> and the status report about them.</summary>
+/// <summary>Tests what <c>config check</c> and the status report about risky fence devices that do not prevent the daemon from starting.</summary>
 public sealed partial class FenceReviewTests : IDisposable
 {
     private const string Pair = "quorum: { mode: two-node }\n";
@@ -111,7 +111,7 @@ public sealed partial class FenceReviewTests : IDisposable
         var (code, lines, _) = await ReviewAsync(3, $"{{ {Agent("ipmitool_path=/no/ipmitool")}, plug: @ }}");
 
         Assert.Equal(0, code);
-        Assert.EndsWith("On each node: apt install ipmitool (warning)", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.EndsWith("On each node, run: apt install ipmitool (warning)", Assert.Single(lines), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -192,7 +192,7 @@ public sealed partial class FenceReviewTests : IDisposable
     [Theory]
     [InlineData("secret_files: { action: s }", "secret_files.action is not a secret")]
     [InlineData("secret_files: { missing-as-off: s }", "secret_files.missing-as-off is not a secret")]
-    [InlineData("secret_files: { \"a=b\": s }", "is not the name of a parameter")]
+    [InlineData("secret_files: { \"a=b\": s }", "is not a valid parameter name")]
     [InlineData("secret_files: { password: s }, secret_file: t", "secret_files.password is already set")]
     [InlineData("secret_files: { secret-key: s }, secret_key: t", "secret_files.secret-key is already set")]
     [InlineData("secret_files: { community: [s] }", "secret_files.community is a list")]
@@ -203,7 +203,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Errors).ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Writes an agent that has the parameter plug and these others: NAME=DEFAULT, or NAME!=DEFAULT for a required one.</summary>
+    /// <summary>Writes a fake fence agent that declares plug and the given parameters. Each is NAME=DEFAULT, or NAME!=DEFAULT if it is required.</summary>
     private string Agent(string defaults, string name = "agent")
     {
         var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries)
@@ -219,7 +219,7 @@ public sealed partial class FenceReviewTests : IDisposable
         return $"agent: {path}, cuts: power";
     }
 
-    /// <summary>A new file is readable by everybody. In a device, @ stands for the number of its node.</summary>
+    /// <summary>Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.</summary>
     private void Write(IEnumerable<string> fences, string more = "")
     {
         var nodes = fences.Select(static (fence, i) =>
@@ -229,7 +229,7 @@ public sealed partial class FenceReviewTests : IDisposable
         if (isNew) File.SetUnixFileMode(YamlFile, Private | UnixFileMode.OtherRead);
     }
 
-    /// <summary>Exit code and lines about fencing of the check, and the problems of a daemon that has started with the file.</summary>
+    /// <summary>Returns the exit code and the fencing-related lines of --check-config, and the problems that a daemon started with the file reports.</summary>
     private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string more = "")
     {
         Write(Enumerable.Repeat(fence, nodes), more);
@@ -254,7 +254,7 @@ public sealed partial class FenceReviewTests : IDisposable
         Host = HostFacts.Healthy with { Agents = agents, IsFileExposed = FenceReview.IsReadableByOthers(YamlFile) },
     })];
 
-    /// <summary>The file as a start or a reload reads it.</summary>
+    /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
     private ClusterConfiguration Started()
     {
         var result = ConfigurationCheck.Reload(YamlFile);
@@ -262,7 +262,7 @@ public sealed partial class FenceReviewTests : IDisposable
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }
 
-    /// <summary>The first device of a node, as the keeper gets it.</summary>
+    /// <summary>Returns a node's first fence device in the form that is sent to the keeper.</summary>
     private FenceDeviceSpec Ordered(int node) => KeeperFencingClient.CreateCommand(Started().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]

@@ -5,7 +5,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>What the file says of the power of machines. Its mistakes are in wrong-files.txt.</summary>
+/// <summary>Tests the fencing and watchdog settings of the configuration file. Invalid settings are covered by wrong-files.txt.</summary>
 public sealed class FencingTests
 {
     private const string Ipmi = "fence: { agent: fence_ipmilan, ip: 10.0.9.11 }";
@@ -105,8 +105,8 @@ public sealed class FencingTests
     }
 
     [Theory]
-    [InlineData("", "", "", "n1, n2, n3 have neither a power device nor a watchdog")]
-    [InlineData(Ipmi, Ipmi, "", "n3 has neither a power device nor a watchdog")]
+    [InlineData("", "", "", "n1, n2, n3 have no fence device and no effective watchdog")]
+    [InlineData(Ipmi, Ipmi, "", "n3 has no fence device and no effective watchdog")]
     [InlineData(Ipmi, Ipmi, "watchdog: { device: /dev/watchdog }", "")]
     public void What_is_exclusive_and_would_wait_for_a_person_is_a_warning(string one, string two, string three, string expected)
     {
@@ -117,13 +117,13 @@ public sealed class FencingTests
     }
 
     [Theory]
-    [InlineData("quorum: { mode: two-node }\n", Ipmi, "", "only n1 can be switched off")]
-    [InlineData("quorum: { mode: two-node }\n", "watchdog: { device: /dev/watchdog }", "", "has a watchdog, which proves nothing in quorum.mode two-node without a witness")]
+    [InlineData("quorum: { mode: two-node }\n", Ipmi, "", "Only n1 can be fenced")]
+    [InlineData("quorum: { mode: two-node }\n", "watchdog: { device: /dev/watchdog }", "", "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness")]
     [InlineData("quorum: { mode: two-node, witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", "watchdog: { device: /dev/watchdog }", "", "")]
-    [InlineData("quorum: { mode: two-node }\n", "fence: [{ agent: fence_apc, plug: 1 }, { agent: fence_apc, plug: 2 }]", Ipmi, "write them as one level")]
+    [InlineData("quorum: { mode: two-node }\n", "fence: [{ agent: fence_apc, plug: 1 }, { agent: fence_apc, plug: 2 }]", Ipmi, "put them in one level")]
     public void A_pair_is_warned_of_what_does_not_do_what_it_seems_to(string quorum, string one, string other, string expected)
     {
-        var warnings = Read([one, other], quorum).Warnings.Where(static warning => warning.Text.Contains("power", StringComparison.Ordinal) || warning.Text.Contains("watchdog", StringComparison.Ordinal) || warning.Text.Contains("level", StringComparison.Ordinal)).ToList();
+        var warnings = Read([one, other], quorum).Warnings.Where(static warning => warning.Text.Contains("fence device", StringComparison.Ordinal) || warning.Text.Contains("watchdog", StringComparison.Ordinal) || warning.Text.Contains("level", StringComparison.Ordinal)).ToList();
 
         Assert.Equal(expected.Length == 0 ? 0 : 1, warnings.Count);
         Assert.All(warnings, warning => Assert.Contains(expected, warning.ToString(), StringComparison.Ordinal));
@@ -139,6 +139,6 @@ public sealed class FencingTests
     {
         var result = Read(nodes, more);
         Assert.Empty(result.Errors.Select(static mistake => mistake.ToString()));
-        return result.Configuration!;   // no mistakes, as just seen
+        return result.Configuration!;   // not null: there are no errors
     }
 }

@@ -22,17 +22,17 @@ public sealed class KeyFileTests
     }
 
     [Theory]
-    [InlineData("", "0 active keys, not exactly one")]
-    [InlineData("1 accepted @1", "0 active keys, not exactly one")]
-    [InlineData("1 active @1\n2 active @2", "2 active keys, not exactly one: 1, 2.")]
+    [InlineData("", "0 active keys, but must have exactly one")]
+    [InlineData("1 accepted @1", "0 active keys, but must have exactly one")]
+    [InlineData("1 active @1\n2 active @2", "2 active keys, but must have exactly one: 1, 2.")]
     [InlineData("0 active @1", "not a key id from 1 to 255")]
     [InlineData("256 active @1", "not a key id from 1 to 255")]
-    [InlineData("1 activ @1", "neither active nor accepted")]
-    [InlineData("1 active", "has 2 words")]
-    [InlineData("1 active @1 x", "has 4 words")]
-    [InlineData("1 active AAAA", "not base64 of 32 bytes")]
-    [InlineData("1 active @1\n1 accepted @2", "key id 1 is there twice")]
-    [InlineData("1 active @1\n2 accepted @1", "has the secret of another key")]
+    [InlineData("1 activ @1", "is invalid. Use active or accepted")]
+    [InlineData("1 active", "has 2 fields")]
+    [InlineData("1 active @1 x", "has 4 fields")]
+    [InlineData("1 active AAAA", "not 32 bytes in base64")]
+    [InlineData("1 active @1\n1 accepted @2", "key id 1 is used twice")]
+    [InlineData("1 active @1\n2 accepted @1", "has the same secret as another key")]
     [InlineData("1 active AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "is not random")]
     [InlineData("1 active AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "is not random")]
     [InlineData("1 active cGFzc3dvcmRwYXNzd29yZHBhc3N3b3JkcGFzc3dvcmQ=", "is not random")]
@@ -67,7 +67,7 @@ public sealed class KeyFileTests
         Assert.Equal(8, KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(8)), good).Count);
         Assert.Empty(KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(9)), wrong));
 
-        Assert.Equal("web.key: the key file has 9 keys, above 8. Delete the oldest that are accepted.", Assert.Single(wrong.Errors).ToString());
+        Assert.Equal("web.key: the key file has 9 keys, above the maximum of 8. Delete the oldest keys that are marked accepted.", Assert.Single(wrong.Errors).ToString());
     }
 
     [Fact]
@@ -78,13 +78,13 @@ public sealed class KeyFileTests
         KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("x\n", 150))), mistakes);
 
         Assert.Equal(101, mistakes.Errors.Count);
-        Assert.StartsWith("50 more mistakes are not listed", mistakes.Errors[^1].Text, StringComparison.Ordinal);
+        Assert.StartsWith("50 more errors are not listed", mistakes.Errors[^1].Text, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("600", null)]
     [InlineData("400", null)]
-    [InlineData("640", "mode 0640, so that others than its owner may use it. Run: chmod 0600 ")]
+    [InlineData("640", "mode 0640, which gives other users access to it. Run: chmod 0600 ")]
     [InlineData("604", "mode 0604")]
     [InlineData("660", "mode 0660")]
     public void A_key_file_that_others_may_read_is_refused_with_the_command_that_helps(string mode, string? expected)

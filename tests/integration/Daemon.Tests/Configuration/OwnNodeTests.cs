@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Which node a machine is where nobody says so.</summary>
+/// <summary>Tests how the daemon detects which configured node it is when --node is not given.</summary>
 public sealed class OwnNodeTests
 {
     [Theory]

@@ -6,7 +6,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>What the section <c>resources</c> comes to. Its mistakes are in wrong-files.txt.</summary>
+/// <summary>Tests how the <c>resources</c> section of the configuration is parsed. Invalid sections are covered by wrong-files.txt.</summary>
 public sealed class ResourceTests
 {
     private const string Nodes = """
@@ -178,7 +178,7 @@ public sealed class ResourceTests
     {
         var warnings = Read("resources: [{ name: db, type: process, command: [/usr/bin/db], failback: always }]\n").Warnings;
 
-        Assert.Contains("m.yaml:7:74: resources[0].failback has no effect without prefer: there is no node to go back to.", warnings.Select(warning => warning.ToString()));
+        Assert.Contains("m.yaml:7:74: resources[0].failback has no effect without prefer: there is no preferred node to fail back to.", warnings.Select(warning => warning.ToString()));
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public sealed class ResourceTests
 
         Assert.Equal(ConfigurationReader.ResourcesMax, Good("resources:\n" + lines).Resources.Count);
         var mistake = Assert.Single(Read("resources:\n" + lines + "  - { name: more, type: process, command: [/bin/a] }\n").Errors);
-        Assert.Equal("m.yaml:8:3: resources is a list of 501, above 500 resources. Start what belongs together from one resource.", mistake.ToString());
+        Assert.Equal("m.yaml:8:3: resources has 501 entries, above the maximum of 500. Combine related services into one resource.", mistake.ToString());
     }
 
     [Fact]

@@ -100,29 +100,29 @@ public sealed class SharedTextTests
 
     [Theory]
     [InlineData("timing 10000000 12000000 6000000", "timing 10000000 10000000 6000000", "timing.consensus is 1s, below 1.2 x token")]
-    [InlineData("timing 10000000 12000000 6000000", "timing 99999999999999999999 12000000 6000000", "timing.token is 99999999999999999999, not a duration")]
+    [InlineData("timing 10000000 12000000 6000000", "timing 99999999999999999999 12000000 6000000", "timing.token is 99999999999999999999, but must be a duration")]
     [InlineData("timing 10000000 12000000 6000000", "timing 1s 12000000 6000000", "which this version writes as")]
     [InlineData("timing 10000000 12000000 6000000", "timing 010000000 12000000 6000000", "which this version writes as")]
-    [InlineData("timing 10000000 12000000 6000000", "timing 10000000 12000000", "the line \"timing 10000000 12000000\", which this version cannot read")]
-    [InlineData("membership 1", "membership 2", "the line \"membership 2\", which this version cannot read")]
+    [InlineData("timing 10000000 12000000 6000000", "timing 10000000 12000000", "the line \"timing 10000000 12000000\", which this version cannot parse")]
+    [InlineData("membership 1", "membership 2", "the line \"membership 2\", which this version cannot parse")]
     [InlineData("membership 1\n", "", "which this version writes as")]
     [InlineData("cluster web\n", "", "cluster is missing")]
-    [InlineData("cluster web\n", "cluster web\ncluster web\n", "cluster is there twice")]
+    [InlineData("cluster web\n", "cluster web\ncluster web\n", "cluster is defined twice")]
     [InlineData("cluster web", "cluster \u001b[31m", "cluster is ")]
-    [InlineData("links Passive  8952", "links Passive 1 8952", "link_priorities is a list of 1, not of 2")]
-    [InlineData("links Passive  8952", "links Passive  65001", "datagram_max is 65001B, above 65000B")]
+    [InlineData("links Passive  8952", "links Passive 1 8952", "link_priorities has length 1, but the number of links is 2")]
+    [InlineData("links Passive  8952", "links Passive  65001", "datagram_max is 65001B, above the maximum of 65000B")]
     [InlineData("links Passive  8952", "links passive  8952", "which this version writes as")]
-    [InlineData(" 16384\n", " 16383\n", "ring.window_frames is 16383, not a power of two")]
+    [InlineData(" 16384\n", " 16383\n", "ring.window_frames is 16383, but must be a power of two")]
     [InlineData("quorum Majority", "quorum TwoNode", "quorum.mode is two-node, but there are 3 nodes")]
-    [InlineData("None  False", "List 9 False", "quorum.tie_breaker[0] is 9, not a node")]
+    [InlineData("None  False", "List 9 False", "quorum.tie_breaker[0] is 9, which is not a configured node")]
     [InlineData("sum", "2", "quorum.expected_votes is 2, below the 3 votes")]
-    [InlineData("node 2 n2 1", "node 1 n2 1", "id is 1, the id of the node in line")]
-    [InlineData("node 2 n2 1", "node 2 n1 1", "name is n1, the name of the node in line")]
-    [InlineData("node 2 n2 1", "node 2 n2 1000001", "votes is 1000001, not a whole number from 0 to 1000000")]
+    [InlineData("node 2 n2 1", "node 1 n2 1", "id is 1, which the node on line")]
+    [InlineData("node 2 n2 1", "node 2 n1 1", "name is n1, which the node on line")]
+    [InlineData("node 2 n2 1", "node 2 n2 1000001", "votes is 1000001, but must be a whole number from 0 to 1000000")]
     [InlineData("node 2 n2 1 10.0.0.2:5405", "node 2 n2 1 10.0.0.1:5405", "already used")]
-    [InlineData("node 2 n2 1 10.0.0.2:5405", "node 2 n2 1 0.0.0.0:5405", "the address of every interface")]
-    [InlineData("node 2 n2 1 10.0.0.2:5405 ", "node 2 n2 1 ", "links is a list of 1, not of 2")]
-    [InlineData("node 2 n2 1", "nodes 2 n2 1", "which this version cannot read")]
+    [InlineData("node 2 n2 1 10.0.0.2:5405", "node 2 n2 1 0.0.0.0:5405", "the wildcard address")]
+    [InlineData("node 2 n2 1 10.0.0.2:5405 ", "node 2 n2 1 ", "links has a link count of 1, but n1 has 2")]
+    [InlineData("node 2 n2 1", "nodes 2 n2 1", "which this version cannot parse")]
     public void A_text_that_makes_no_sense_is_refused_with_a_sentence(string part, string wrong, string expected)
     {
         var text = ConfigurationDigest.ToCanonicalText(Good("", 3));
@@ -142,7 +142,7 @@ public sealed class SharedTextTests
         Assert.Null(CanonicalConfigurationParser.Parse(Local, text + "node 65 n65 1 10.0.0.65:5405 [fd00::65]:5405\n", out var tooMany));
         Assert.Null(CanonicalConfigurationParser.Parse(Local, new string('\n', CanonicalConfigurationParser.LengthMax + 1), out var tooLong));
 
-        Assert.Contains("nodes is a list of 65, above 64 nodes", tooMany, StringComparison.Ordinal);
+        Assert.Contains("nodes has 65 entries, above the maximum of 64", tooMany, StringComparison.Ordinal);
         Assert.Contains("above the limit of 131072", tooLong, StringComparison.Ordinal);
     }
 
@@ -191,6 +191,6 @@ public sealed class SharedTextTests
         var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\", \"[fd00::{id:x}]:5405\"] }}\n"));
         var result = ConfigurationReader.Read("/etc/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\n{more}{api}nodes:\n{list}"), null);
         Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
-        return result.Configuration!;   // no mistakes, as just seen
+        return result.Configuration!;   // not null: there are no errors
     }
 }

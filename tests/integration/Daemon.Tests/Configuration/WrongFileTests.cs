@@ -3,7 +3,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Each wrong file of wrong-files.txt is refused with exactly the lines written there.</summary>
+/// <summary>Checks that each invalid configuration in wrong-files.txt is rejected with exactly the error lines listed there.</summary>
 public sealed class WrongFileTests
 {
     private const string GoodNodes = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
@@ -30,7 +30,7 @@ public sealed class WrongFileTests
         var cases = Cases();
         if (Environment.GetEnvironmentVariable("REWRITE") == "1") Rewrite(cases);
 
-        Assert.True(cases.Count >= 40, $"only {cases.Count} wrong files");
+        Assert.True(cases.Count >= 40, $"only {cases.Count} invalid configuration files");
         Assert.Equal(cases.Count, cases.Select(c => c.Title).Distinct().Count());
     }
 

@@ -13,7 +13,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Fencing;
 
-/// <summary>What operators are refused, and why.</summary>
+/// <summary>Tests which fencing requests the API rejects, and with which error code.</summary>
 public sealed class FencingApiTests
 {
     private static readonly NodeId Other = new(2);
@@ -43,11 +43,11 @@ public sealed class FencingApiTests
         var answer = await Api(node, hasDevice: true, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new NoContext());
         var refused = await Assert.ThrowsAsync<RpcException>(() => Api(node, hasDevice: false, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new NoContext()));
 
-        Assert.Equal((Proto.PowerAnswer.Unknown, "the keeper of this machine is not there"), (answer.Answer, answer.Reason));
+        Assert.Equal((Proto.PowerAnswer.Unknown, "the local keeper is not connected"), (answer.Answer, answer.Reason));
         Assert.Equal("NO_DEVICE", RichError.From(refused)?.Reason);
     }
 
-    /// <summary>Of a cluster of two, as the node knows it.</summary>
+    /// <summary>Creates the fencing API of the given node, as a member of a two-node cluster.</summary>
     private static FencingApi Api(OneNode node, bool hasDevice, uint rules, bool isReachable)
     {
         var first = node.Configuration.Nodes[0];

@@ -5,7 +5,7 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Tests.Fencing;
 
-/// <summary>What is kept of machines that were switched off, and how it follows from the states of the order.</summary>
+/// <summary>Tests how the fencing history is derived from the replicated failover state and how it is persisted.</summary>
 public sealed class FencingHistoryTests : IDisposable
 {
     private static readonly LogPosition At = new(4, 17);
@@ -25,7 +25,7 @@ public sealed class FencingHistoryTests : IDisposable
         var begun = Assert.Single(history.Events);
         history.Update(State(Missing() with { Shots = [At], Outcome = "node 1 says that it is off" }));
 
-        Assert.Equal(("n2", "n1", "it was missing, and db could start elsewhere only when it was off", "", 4UL, 17UL), (begun.Machine, begun.By, begun.Why, begun.Outcome, begun.Era, begun.Place));
+        Assert.Equal(("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL), (begun.Machine, begun.By, begun.Why, begun.Outcome, begun.Era, begun.Place));
         Assert.Equal(begun with { Outcome = "n1 says that it is off" }, Assert.Single(history.Events));
     }
 
@@ -37,7 +37,7 @@ public sealed class FencingHistoryTests : IDisposable
         history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At }));
         history.Update(State(Missing()));
 
-        Assert.Equal("it was left alone: it came back before that, or nobody wanted it off any more", Assert.Single(history.Events).Outcome);
+        Assert.Equal("cancelled: the node rejoined first, or fencing was no longer required", Assert.Single(history.Events).Outcome);
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class FencingHistoryTests : IDisposable
         history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = At, IsWantedOff = true }));
         history.Update(State(Missing() with { Shooter = new NodeId(1), ShotAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
-        Assert.Equal(["an operator wanted it off", "db did not end there"], history.Events.Select(static shot => shot.Why));
+        Assert.Equal(["requested by an operator", "db failed to stop on the node"], history.Events.Select(static shot => shot.Why));
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class FencingHistoryTests : IDisposable
     [Fact]
     public void A_full_disk_is_told_and_keeps_nothing_back()
     {
-        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.Name));   // nothing can take its place
+        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.Name));   // a directory at the file's path makes every write fail
         var history = New();
 
         history.Update(State(Missing() with { Shots = [At] }));

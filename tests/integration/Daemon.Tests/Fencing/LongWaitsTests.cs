@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Fencing;
 
-/// <summary>For which waits a missing machine may be switched off.</summary>
+/// <summary>Tests which lock waits justify fencing a missing node.</summary>
 public sealed class LongWaitsTests
 {
     private static readonly NodeId Self = new(1);

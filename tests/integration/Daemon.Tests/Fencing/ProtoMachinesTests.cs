@@ -11,7 +11,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Fencing;
 
-/// <summary>The power of machines as the API shows it.</summary>
+/// <summary>Tests how the API presents each node's fence devices and power state.</summary>
 public sealed class ProtoMachinesTests
 {
     private static readonly FenceDevice Board = new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12", ["username"] = "ha", ["plug"] = "3" }, "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(10), false);
@@ -39,9 +39,9 @@ public sealed class ProtoMachinesTests
     [InlineData(true, false, false, false, false, false, Proto.MachineState.On)]
     [InlineData(true, true, false, false, false, false, Proto.MachineState.GoingOff)]
     [InlineData(false, false, false, false, false, false, Proto.MachineState.Missing)]
-    [InlineData(false, false, true, true, false, false, Proto.MachineState.Missing)]      // something waits for it: it may have been switched off, and nobody knows
+    [InlineData(false, false, true, true, false, false, Proto.MachineState.Missing)]      // recovery is waiting for the node, and its power-off is not confirmed
     [InlineData(false, false, false, true, true, false, Proto.MachineState.ComingBack)]
-    [InlineData(false, true, false, true, true, false, Proto.MachineState.Off)]           // an operator keeps it off
+    [InlineData(false, true, false, true, true, false, Proto.MachineState.Off)]           // an operator requested that the node stays off
     [InlineData(false, false, false, false, true, true, Proto.MachineState.Starting)]
     [InlineData(false, false, false, false, true, false, Proto.MachineState.Off)]
     public void A_machine_is_in_one_state(bool isPresent, bool isWantedOff, bool isAwaited, bool isToComeBack, bool isConfirmed, bool hasPower, Proto.MachineState state)
@@ -57,13 +57,13 @@ public sealed class ProtoMachinesTests
         var machine = Show(new MachineState(new NodeId(2), []) { IsAwaited = true, NeedsOperator = true }, isPresent: false);
 
         Assert.True(machine.NeedsOperator);
-        Assert.EndsWith("look at it. Only when it is off: mbr node confirm-down n2", machine.Text, StringComparison.Ordinal);
+        Assert.EndsWith("Check the host, and only if it is powered off run: mbr node confirm-down n2", machine.Text, StringComparison.Ordinal);
     }
 
     private static Proto.Machine Show(MachineState machine, bool isPresent = true, bool isConfirmed = false)
     {
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
-        var read = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // no mistakes in it
+        var read = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
         var current = new CurrentConfiguration(read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { Fence = [[Board]] } : node)] });
         var verdicts = new QuorumHistory(new ViewHistory());
         verdicts.Add(new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);

@@ -8,7 +8,7 @@ using Membership.Node;
 
 namespace Membership.Daemon.Tests.History;
 
-/// <summary>What the next daemon finds in the history of the one before it.</summary>
+/// <summary>Tests what the event history records when a daemon stops and starts again.</summary>
 public sealed class ChronicleAbilityTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
@@ -40,7 +40,7 @@ public sealed class ChronicleAbilityTests : IDisposable
         await RunAsync(Open(), static () => Task.CompletedTask);
         await RunAsync(Open(), static () => Task.CompletedTask);
 
-        var starts = Read().Where(static each => each.Kind == "start").Select(static each => each.Reason.EndsWith("ended without a word", StringComparison.Ordinal));
+        var starts = Read().Where(static each => each.Kind == "start").Select(static each => each.Reason.EndsWith("did not shut down cleanly", StringComparison.Ordinal));
 
         Assert.Equal([false, false, true], starts);
     }
@@ -58,7 +58,7 @@ public sealed class ChronicleAbilityTests : IDisposable
 
     private HistoryAbility Open()
     {
-        var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // without a mistake
+        var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // not null: the file is valid
         return new HistoryAbility(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
     }
 }

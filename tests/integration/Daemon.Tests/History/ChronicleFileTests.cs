@@ -2,7 +2,7 @@ using Membership.Daemon.History;
 
 namespace Membership.Daemon.Tests.History;
 
-/// <summary>The history outlives daemons, and never takes more room than it may.</summary>
+/// <summary>Tests that the history file survives daemon restarts and stays within its size limit.</summary>
 public sealed class ChronicleFileTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");

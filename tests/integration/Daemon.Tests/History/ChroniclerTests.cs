@@ -10,7 +10,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.History;
 
-/// <summary>What is worth a line of the history, and how it reads.</summary>
+/// <summary>Tests which events produce a history entry, and the text of each entry.</summary>
 public sealed class ChroniclerTests
 {
     private static readonly DateTimeOffset Start = new(2026, 12, 21, 3, 12, 0, TimeSpan.Zero);
@@ -21,7 +21,7 @@ public sealed class ChroniclerTests
     public ChroniclerTests()
     {
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
-        var configuration = ConfigurationReader.Read("/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;   // without a mistake
+        var configuration = ConfigurationReader.Read("/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;   // not null: the file is valid
         _chronicler = new HistoryEntryBuilder(new NodeId(2), new CurrentConfiguration(configuration), [new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
     }
 
@@ -37,7 +37,7 @@ public sealed class ChroniclerTests
         Resource(10.9, ResourceState.Starting, 2);
         Resource(11, ResourceState.Running, 2, "node 2 has the least to do");
 
-        Assert.Equal(["n1 is lost", $"web runs on n2, before that on n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)"], _lines);
+        Assert.Equal(["n1 is lost", $"web is running on n2, moved from n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)"], _lines);
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class ChroniclerTests
         Resource(0, ResourceState.Running, 1);
         Resource(1, ResourceState.Blocked, 0, "it was on node 1", needsOperator: true);
 
-        Assert.Equal("web runs nowhere (it was on node n1; 0 ms)", _lines[^1]);
+        Assert.Equal("web is not running on any node (it was on node n1; 0 ms)", _lines[^1]);
     }
 
     [Fact]
@@ -85,11 +85,11 @@ public sealed class ChroniclerTests
         Resource(0, ResourceState.Running, 1);
         Resource(5, ResourceState.Starting, 2);
         Resource(5.2, ResourceState.Running, 2, "node 2 has the least to do", failures: (1, "exit code 3"));
-        Assert.Equal("web runs on n2, before that on n1 (it failed on n1: exit code 3; node n2 has the least to do; 200 ms)", _lines[^1]);
+        Assert.Equal("web is running on n2, moved from n1 (it failed on n1: exit code 3; node n2 has the least to do; 200 ms)", _lines[^1]);
 
         Resource(9, ResourceState.Stopping, 2, failures: (1, "exit code 3"));
         Resource(9.25, ResourceState.Running, 3, "an operator moved it there", failures: (1, "exit code 3"));
-        Assert.Equal("web runs on n3, before that on n2 (an operator moved it there; 250 ms)", _lines[^1]);
+        Assert.Equal("web is running on n3, moved from n2 (an operator moved it there; 250 ms)", _lines[^1]);
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class ChroniclerTests
     {
         Resource(0, ResourceState.Running, 1);
         Resource(1, ResourceState.Running, 1, attributes: "{\"command\":[\"x\"]}");
-        Assert.StartsWith("changed files are in force: resources.web", _lines[^1], StringComparison.Ordinal);
+        Assert.StartsWith("configuration changed: resources.web", _lines[^1], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class ChroniclerTests
     {
         View(0, 1, 2, 3);
         Take(1, new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
-        Assert.Equal("others may have what programs on n1 had locked: invoices, mail, orders and 9 more", _lines[^1]);
+        Assert.Equal("locks held by clients on n1 were released: invoices, mail, orders and 9 more", _lines[^1]);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class ChroniclerTests
         Assert.Empty(_lines);
         Resource(5, ResourceState.Unknown, 1, name: "old");
         Resource(6, ResourceState.Running, 1, name: "old");
-        Assert.Equal(["nobody knows whether old runs (; 0 ms)", "old runs on n1 (; 1000 ms)"], _lines);
+        Assert.Equal(["the state of old is unknown (; 0 ms)", "old is running on n1 (; 1000 ms)"], _lines);
     }
 
     [Fact]
@@ -129,8 +129,8 @@ public sealed class ChroniclerTests
         Resource(500, ResourceState.Running, 2);
         var lines = _lines.Where(static line => line.StartsWith("web", StringComparison.Ordinal)).ToList();
 
-        Assert.Equal("web has ended: the files do not have it any more (; 0 ms)", lines[^2]);
-        Assert.StartsWith("web runs on n2 (", lines[^1], StringComparison.Ordinal);
+        Assert.Equal("web was stopped and removed: it is no longer in the configuration (; 0 ms)", lines[^2]);
+        Assert.StartsWith("web is running on n2 (", lines[^1], StringComparison.Ordinal);
         Assert.EndsWith("; 0 ms)", lines[^1], StringComparison.Ordinal);
     }
 

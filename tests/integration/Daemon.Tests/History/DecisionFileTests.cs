@@ -6,7 +6,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.History;
 
-/// <summary>Decisions as a file, and what <c>membershipd --replay</c> says of it.</summary>
+/// <summary>Tests the decision log file and the output of <c>membershipd --replay</c>.</summary>
 public sealed class DecisionFileTests : IDisposable
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 23, 4, 50, 0, TimeSpan.Zero);
@@ -19,7 +19,7 @@ public sealed class DecisionFileTests : IDisposable
         var question = new QuorumInput(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)] }, QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)], false);
         log.Count(question, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Write(log);
-        Assert.Equal((0, "1 decisions of node 1"), Replay(21));
+        Assert.Equal((0, "Replayed 1 decisions of node 1"), Replay(30));
 
         log.Count(question, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, []));
         Write(log);

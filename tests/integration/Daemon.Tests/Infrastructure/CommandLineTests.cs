@@ -36,12 +36,12 @@ public sealed class CommandLineTests
     [InlineData("--confg /x", "did you mean --config?")]
     [InlineData("--config", "--config needs a value")]
     [InlineData("--config --node", "--config needs a value")]
-    [InlineData("--node a --node b", "is there twice")]
-    [InlineData("--log-level loud", "not error, warning, information, debug or trace")]
+    [InlineData("--node a --node b", "is specified twice")]
+    [InlineData("--log-level loud", "is invalid; expected error, warning, information, debug or trace")]
     [InlineData("--version=1", "takes no value")]
-    [InlineData("--page here", "not an address and port")]
-    [InlineData("--effective", "is for --check-config only")]
-    [InlineData("stray", "is not an option")]
+    [InlineData("--page here", "is invalid; expected an address and port")]
+    [InlineData("--effective", "requires --check-config")]
+    [InlineData("stray", "unknown option stray")]
     public void A_wrong_command_line_ends_with_code_64_and_what_would_be_right(string arguments, string expected)
     {
         var refused = Assert.Throws<StartException>(() => CommandLine.Parse(arguments.Split(' ')));
@@ -84,7 +84,7 @@ public sealed class CommandLineTests
         await daemon.WaitForExitAsync();
 
         var buffer = new byte[1000];
-        Assert.Equal((ExitCode.Configuration, $"STATUS=does not start: {said.TrimEnd()}"), (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
+        Assert.Equal((ExitCode.Configuration, $"STATUS=failed to start: {said.TrimEnd()}"), (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
     }
 
     [Fact]

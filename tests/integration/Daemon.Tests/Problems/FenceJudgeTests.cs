@@ -13,7 +13,7 @@ using ResourceState = Membership.Failover.ResourceState;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>What the first screen says of machines that can, or cannot, be switched off.</summary>
+/// <summary>Tests the fencing problems that the cluster status reports.</summary>
 public sealed class FenceJudgeTests
 {
     private static readonly NodeId Second = new(2);
@@ -24,7 +24,7 @@ public sealed class FenceJudgeTests
         var problem = Assert.Single(Judge(Exclusive()));
 
         Assert.Equal(("fence-missing:lab", ProblemLevel.Note), (problem.Id, problem.Level));
-        Assert.Equal("n1, n2 and n3 have neither a power device nor a watchdog that counts: if one of them is lost, web waits until somebody has looked at the machine.", problem.Text);
+        Assert.Equal("n1, n2 and n3 have no fence device and no usable watchdog. If one of them is lost, web stays blocked until an operator confirms that the node is down.", problem.Text);
     }
 
     [Fact]
@@ -44,8 +44,8 @@ public sealed class FenceJudgeTests
         var problem = Assert.Single(Judge(Scene.Table() with { Machines = [silent] }));
 
         Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.Command, problem.RunOnNode));
-        Assert.Equal("The power devices of n2 do not answer n1 and n3: no route to 10.0.9.12.", problem.Text);
-        Assert.Empty(Judge(Scene.Table() with { Machines = [silent] }, isMissing: true));   // its management board has no power either
+        Assert.Equal("The fence devices of n2 do not respond to n1 and n3: no route to 10.0.9.12.", problem.Text);
+        Assert.Empty(Judge(Scene.Table() with { Machines = [silent] }, isMissing: true));   // a missing node's BMC may have lost power too
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class FenceJudgeTests
     {
         var problem = Assert.Single(new Scene(3) { Resources = Scene.Table() with { Machines = [Machine(2, Means(1))] } }.Judge(static facts => facts with
         {
-            Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scene has one
+            Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
             UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
         }));
 
@@ -96,12 +96,12 @@ public sealed class FenceJudgeTests
     {
         var problem = Assert.Single(Judge(Scene.Table() with { Machines = [Machine(2, Means(1)) with { Shooter = new NodeId(1) }] }, isMissing: true));
 
-        Assert.Equal(("fence-running:n2", "n1 is switching n2 off."), (problem.Id, problem.Text));
+        Assert.Equal(("fence-running:n2", "n1 is fencing n2."), (problem.Id, problem.Text));
     }
 
     [Theory]
-    [InlineData(true, "n2 was switched off by an operator, and stays off.")]
-    [InlineData(false, "n2 was switched off by the cluster, and stays off.")]
+    [InlineData(true, "n2 was fenced by an operator and stays powered off.")]
+    [InlineData(false, "n2 was fenced by the cluster and stays powered off.")]
     public void One_that_stays_off_says_how_it_is_switched_on(bool byOperator, string text)
     {
         var machine = Machine(2, Means(1)) with { IsWantedOff = byOperator, Shots = [new LogPosition(1, 1)] };
@@ -110,7 +110,7 @@ public sealed class FenceJudgeTests
         var problem = Assert.Single(Judge(table, isMissing: true));
 
         Assert.Equal(("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"), (problem.Id, problem.Level, problem.Text, problem.Command));
-        Assert.Empty(Judge(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // it boots
+        Assert.Empty(Judge(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // the node is booting
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class FenceJudgeTests
         var machine = Machine(2, Means(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
         Assert.Equal("fence-limit:n2", Assert.Single(Judge(Scene.Table() with { Machines = [machine] })).Id);
-        Assert.Equal("fence-running:n2", Assert.Single(Judge(Scene.Table() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // an operator's word has no such limit
+        Assert.Equal("fence-running:n2", Assert.Single(Judge(Scene.Table() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // the limit does not apply to fencing requested by an operator
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class FenceJudgeTests
 
         var problem = Assert.Single(Said(0));
 
-        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 does not count as proof that the machine is off: softdog is kept by the kernel alone."), (problem.Id, problem.IsObservedLocally, problem.Text));
+        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 cannot be used for self-fencing: softdog is kept by the kernel alone."), (problem.Id, problem.IsObservedLocally, problem.Text));
         Assert.Empty(Said(10_000));
     }
 
@@ -145,13 +145,13 @@ public sealed class FenceJudgeTests
         var problem = Assert.Single(Judge(Scene.Table(web) with { Machines = [Machine(2, Means(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
 
         Assert.Equal("mbr node confirm-down n2", problem.Command);
-        Assert.StartsWith("Look at the machine of n2", problem.NextStep, StringComparison.Ordinal);
+        Assert.StartsWith("Check the host of n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static IReadOnlyList<Problem> JudgeWithFaultyDevice(MachineState machine, bool isMissing) =>
         new Scene(3) { Resources = Scene.Table() with { Machines = [machine] } }.Judge(facts => facts with
         {
-            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
             UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
         });
 
@@ -167,6 +167,6 @@ public sealed class FenceJudgeTests
 
     private static IReadOnlyList<Problem> Judge(FailoverState state, bool isMissing = false, uint rules = 2) => new Scene(3) { Resources = state }.Judge(facts => facts with
     {
-        Quorum = facts.Quorum! with { ProtocolVersion = rules, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scene has one
+        Quorum = facts.Quorum! with { ProtocolVersion = rules, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
     });
 }

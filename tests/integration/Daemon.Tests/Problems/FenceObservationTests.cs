@@ -5,7 +5,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>What a running daemon learns about its fence devices: their metadata, and how long they really take.</summary>
+/// <summary>Tests what a running daemon observes about its fence devices: agent metadata and actual power-off times.</summary>
 public sealed class FenceObservationTests
 {
     private static readonly ProblemFacts Plain = new Scene(3).Facts;
@@ -78,7 +78,7 @@ public sealed class FenceObservationTests
         ProblemDetectors.DetectAll(Plain with { Configuration = Fenced(offWithin), LatePowerOffs = power.LateOffs.All })
             .Where(static problem => problem.Id == "fence-timeout:n2");
 
-    /// <summary>Gives an order for n2, which the keeper answers after so many seconds.</summary>
+    /// <summary>Executes a fence command for n2 against a fake keeper that responds after the given number of seconds.</summary>
     private async Task AnswerAsync(KeeperFencingClient power, PowerAction action, int seconds, PowerState state)
     {
         power.OnConnected((command, _) =>

@@ -10,16 +10,16 @@ using ResourceState = Membership.Failover.ResourceState;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>What each judge says of a cluster in which one thing is wrong.</summary>
+/// <summary>Tests what each problem detector reports for a cluster with a single fault.</summary>
 public sealed class JudgeTests
 {
     [Fact]
     public void Where_all_is_well_nothing_is_said() => Assert.Empty(new Scene(3) { Resources = Scene.Table(Scene.Resource(ResourceState.Running)) }.Judge());
 
     [Theory]
-    [InlineData("", "node-lost:n3", "n3 is unreachable: probably its machine is down, or its cables.", "")]
+    [InlineData("", "node-lost:n3", "n3 is unreachable: probably the host is down or disconnected from the network.", "")]
     [InlineData("left", "node-lost:n3", "n3 was stopped and left the cluster.", "systemctl start membershipd")]
-    [InlineData("ended", "node-lost:n3", "n3 has no daemon: it was killed, or has failed.", "systemctl start membershipd")]
+    [InlineData("ended", "node-lost:n3", "The daemon on n3 is not running: it was killed or has crashed.", "systemctl start membershipd")]
     public void A_lost_node_is_named_with_what_is_known_of_it(string why, string id, string text, string command)
     {
         var problem = Assert.Single(new Scene(3).Lose(3, why).Judge());
@@ -56,7 +56,7 @@ public sealed class JudgeTests
         Assert.Equal("node-deaf:n1", Assert.Single(scene.Judge()).Id);
     }
 
-    /// <summary>n1 hears n2 alone, n3 hears both.</summary>
+    /// <summary>n1 receives packets only from n2, while n3 receives packets from both.</summary>
     [Fact]
     public void A_cut_in_one_direction_has_the_same_name_at_all_three()
     {
@@ -69,7 +69,7 @@ public sealed class JudgeTests
         Problem[] said = [.. deaf.Judge(), .. between.Judge(), .. heard.Judge()];
 
         Assert.Equal(["node-unheard:n1-n3", "node-unheard:n1-n3", "node-unheard:n1-n3"], said.Select(static problem => problem.Id));
-        Assert.Equal(["n1 does not hear n3, though n2 hears both.", "n1 does not hear n3, but n3 hears n1."], said.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
+        Assert.Equal(["n1 receives no packets from n3, although n2 can reach both.", "n1 receives no packets from n3, but n3 receives packets from n1."], said.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class JudgeTests
 
         var problem = Assert.Single(new Scene(3) { Resources = Scene.Table(failed) }.Judge());
 
-        Assert.Equal(("web runs nowhere: it failed on n1 and n2, there at last: no such file: /srv/data.", "mbr resource clear web"), (problem.Text, problem.Command));
+        Assert.Equal(("web is not running on any node. It failed on n1 and n2. Last error on n2: no such file: /srv/data.", "mbr resource clear web"), (problem.Text, problem.Command));
     }
 
     [Theory]
@@ -130,7 +130,7 @@ public sealed class JudgeTests
 
         Assert.Equal(("systemctl unmask web.service && mbr resource clear web", "n2"), (Said("Unit web.service is masked.").Command, Said("Unit web.service is masked.").RunOnNode));
         Assert.Equal(("mbr resource clear web", ""), (Said("exit code 1").Command, Said("exit code 1").RunOnNode));
-        Assert.Contains("On n2 its log says why: journalctl -n 20 -u web.service.", Said("exit code 1").NextStep, StringComparison.Ordinal);
+        Assert.Contains("Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Said("exit code 1").NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class JudgeTests
 
         var problems = new Scene(2) { Resources = Scene.Table(web) }.Judge();
 
-        Assert.Equal(["web also runs on n2, where the cluster has not started it.", "web may be served by both n1 and n2: they do not hear each other, and split: serve-both lets each go on."], problems.Select(static problem => problem.Text));
+        Assert.Equal(["web is also running on n2, where the cluster did not start it.", "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: serve-both allows both to run it."], problems.Select(static problem => problem.Text));
     }
 
     [Fact]
@@ -209,7 +209,7 @@ public sealed class JudgeTests
         var problem = Assert.Single(new Scene(3).Judge(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = mistake } }));
 
         Assert.Equal(("file-mistake:n1", "mbr config check /etc/m.yaml"), (problem.Id, problem.Command));
-        Assert.Contains("in line 7", problem.Text, StringComparison.Ordinal);
+        Assert.Contains("on line 7", problem.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -219,7 +219,7 @@ public sealed class JudgeTests
         var ofAll = Assert.Single(new Scene(3).Judge(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
 
         Assert.Equal(("restart-needed:n1", true, "systemctl restart membershipd", "n1"), (own.Id, own.IsObservedLocally, own.Command, own.RunOnNode));
-        Assert.Contains("For ring.window stop membershipd on all nodes", ofAll.NextStep, StringComparison.Ordinal);
+        Assert.Contains("To apply ring.window, stop membershipd on all nodes", ofAll.NextStep, StringComparison.Ordinal);
         Assert.Equal("", ofAll.Command);
     }
 
@@ -232,7 +232,7 @@ public sealed class JudgeTests
     }
 
     [Theory]
-    [InlineData(3600, 3600, "clock:n1")]   // all others are ahead
+    [InlineData(3600, 3600, "clock:n1")]   // both other clocks are ahead of n1's
     [InlineData(0, -3600, "clock:n3")]
     [InlineData(2, -2, null)]
     public void The_clock_that_is_wrong_is_the_one_far_from_the_middle(int second, int third, string? id)

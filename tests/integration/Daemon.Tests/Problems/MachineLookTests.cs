@@ -10,23 +10,23 @@ public sealed class MachineLookTests : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-look-");
 
-    /// <summary>Its daemon may have read the file between two looks: an older text would be told as a change that waits.</summary>
+    /// <summary>The daemon may have reloaded the file between two inspections, so a stale result would be reported as a pending change.</summary>
     [Fact]
     public void A_file_is_seen_as_it_is_however_soon_the_next_look_comes()
     {
         var file = Path.Combine(_directory.FullName, "m.yaml");
         File.WriteAllText(file, Text);
-        var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // written above
+        var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
         var look = new HostInspector(file, _directory.FullName, new HandTime());
         var before = look.Collect(inForce).ConfigurationText;
 
         File.WriteAllText(file, $"{Text}timing: fast\n");
 
         Assert.NotEqual(before, look.Collect(inForce).ConfigurationText);
-        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), look.Collect(inForce).ConfigurationText);   // as above
+        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), look.Collect(inForce).ConfigurationText);   // not null: the file is valid
     }
 
-    /// <summary>The authorities are exchanged in two steps, and the second one touches no certificate.</summary>
+    /// <summary>A CA rotation has two steps. The second step removes the old CA and does not change the node's certificate file.</summary>
     [Fact]
     public void An_authority_that_was_let_go_ends_no_certificate_any_more()
     {
@@ -37,7 +37,7 @@ public sealed class MachineLookTests : IDisposable
         Write("ca.pem", old.CertificatePem + next.CertificatePem);
         Write("node.pem", own.CertificatePem);
         Write("node.key", own.KeyPem);
-        var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // written above
+        var inForce = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
         var look = new HostInspector(file, _directory.FullName, TimeProvider.System);
         Assert.True(look.Collect(inForce).WitnessCertificateLeft < TimeSpan.FromDays(6));
 

@@ -4,18 +4,18 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>The sentence about what the next failure would take away. That services are lost as it says is tested beside their table.</summary>
+/// <summary>Tests the status text that predicts the effect of the next node failure. The prediction for services is tested with the resource table.</summary>
 public sealed class NextFailureTests
 {
     [Theory]
-    [InlineData(3, "1 2 3", WitnessAlgorithm.None, "Any one node can fail, and everything goes on.")]
-    [InlineData(3, "1 2 3", WitnessAlgorithm.None, "If n1 or n3 fails, this side stops.", 2)]
-    [InlineData(3, "1 2", WitnessAlgorithm.None, "If n1 or n2 fails, this side stops.")]
-    [InlineData(3, "1", WitnessAlgorithm.None, "This side does nothing now, so that a further failure takes nothing away.")]
-    [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "Any one node, or the witness, can fail, and everything goes on.")]
-    [InlineData(2, "1", WitnessAlgorithm.FiftyFiftySplit, "n1 is alone: if it fails, everything stops.")]
-    [InlineData(4, "1 2 3", WitnessAlgorithm.None, "If n1, n2 or n3 fails, this side stops.")]
-    [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "If n1 fails, this side stops.", 0, "1")]
+    [InlineData(3, "1 2 3", WitnessAlgorithm.None, "The cluster tolerates the failure of any one node.")]
+    [InlineData(3, "1 2 3", WitnessAlgorithm.None, "If n1 or n3 fails, quorum is lost.", 2)]
+    [InlineData(3, "1 2", WitnessAlgorithm.None, "If n1 or n2 fails, quorum is lost.")]
+    [InlineData(3, "1", WitnessAlgorithm.None, "This partition is already inactive, so another failure would change nothing.")]
+    [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any one node or the witness.")]
+    [InlineData(2, "1", WitnessAlgorithm.FiftyFiftySplit, "n1 is the only member. If it fails, all services stop.")]
+    [InlineData(4, "1 2 3", WitnessAlgorithm.None, "If n1, n2 or n3 fails, quorum is lost.")]
+    [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "If n1 fails, quorum is lost.", 0, "1")]
     public void The_loss_of_each_member_is_judged_by_the_rules_of_quorum(int nodes, string present, WitnessAlgorithm witness, string sentence, int full = 0, string? granted = null)
     {
         var (here, hold) = (Nodes(present), Nodes(granted ?? present));

@@ -6,7 +6,7 @@ using Problem = Membership.Daemon.Problems.Problem;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>One list out of what all members notice.</summary>
+/// <summary>Tests how the problems reported by all members are merged into one list.</summary>
 public sealed class ProblemBookTests
 {
     private static readonly NodeId N1 = new(1);
@@ -149,10 +149,10 @@ public sealed class ProblemBookTests
         var book = new ProblemRegistry(N1, _time);
         book.Update([Disk("n1", "full")]);
         book.Hide("disk-full:n1", TimeSpan.FromHours(8));
-        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("it cannot be written")).SaveIfChanged(book.Hidden);
+        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written")).SaveIfChanged(book.Hidden);
 
         var next = new ProblemRegistry(N1, _time);
-        next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("it cannot be read")).Read());
+        next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
 
         Assert.True(Assert.Single(next.Update([Disk("n1", "full")])).HiddenMs > 0);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, Assert.Single(directory.GetFiles()).UnixFileMode);

@@ -3,7 +3,7 @@ using Membership.Daemon.Problems;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>The page that operators look a problem up on has what the program says.</summary>
+/// <summary>Checks that docs/operating/problems.md matches the problem kinds in the code.</summary>
 public sealed partial class ProblemPageTests
 {
     [Fact]
@@ -20,7 +20,7 @@ public sealed partial class ProblemPageTests
     private static string Root()
     {
         var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "Membership.sln"))) folder = Path.GetDirectoryName(folder)!;   // the tests run below it
+        while (!File.Exists(Path.Combine(folder, "Membership.sln"))) folder = Path.GetDirectoryName(folder)!;   // the tests run inside the repository
         return folder;
     }
 }

@@ -14,7 +14,7 @@ using Problem = Membership.Daemon.Problems.Problem;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>A cluster n1, n2, ... as one of its nodes knows it. All is well until a test says otherwise.</summary>
+/// <summary>Builds the problem detectors' input: a cluster n1, n2, ... as seen from one node. The cluster is healthy until a test changes it.</summary>
 internal sealed class Scene
 {
     private readonly ClusterConfiguration _configuration;
@@ -22,15 +22,15 @@ internal sealed class Scene
     private readonly int _self;
     private readonly Dictionary<int, PeerStatus> _peers = [];
 
-    /// <param name="nodes">How many there are.</param>
-    /// <param name="self">Number of the one that judges.</param>
-    /// <param name="more">Lines of its file.</param>
+    /// <param name="nodes">The number of nodes.</param>
+    /// <param name="self">The id of the node that runs the detectors.</param>
+    /// <param name="more">Additional lines for the configuration file.</param>
     public Scene(int nodes, int self = 1, string more = "")
     {
         var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\n{more}nodes:\n{list}"), $"n{self}");
         Assert.Empty(result.Errors.Select(static mistake => mistake.ToString()));
-        _configuration = result.Configuration!;   // no mistakes, as just seen
+        _configuration = result.Configuration!;   // not null: there are no errors
         _current = new CurrentConfiguration(_configuration);
         _self = self - 1;
         Standing = [.. Enumerable.Repeat((NodeMembershipState.Member, default(Instant)), nodes)];
@@ -65,7 +65,7 @@ internal sealed class Scene
     public static LinkStatus Link(bool hears, bool heardByPeer) => new(
         new LinkId(0), (hears, heardByPeer) switch { (true, true) => LinkState.Up, (false, false) => LinkState.Down, _ => LinkState.OneWay }, hears, heardByPeer, null, null, 0, null, new DurationHistogram().Read());
 
-    /// <summary>Nothing is heard of a node.</summary>
+    /// <summary>Makes a node unreachable from all other nodes.</summary>
     public Scene Lose(int node, string why = "")
     {
         var position = node - 1;
@@ -76,20 +76,20 @@ internal sealed class Scene
         return this;
     }
 
-    /// <summary>What is known of another node changes.</summary>
+    /// <summary>Changes the local node's status record of a peer.</summary>
     public Scene Change(int node, Func<PeerStatus, PeerStatus> change)
     {
         _peers[node - 1] = change(_peers[node - 1]);
         return this;
     }
 
-    /// <summary>What is wrong, without what depends on the machine of the test.</summary>
+    /// <summary>Runs all problem detectors. Disk space problems are omitted, because they depend on the test host.</summary>
     public IReadOnlyList<Problem> Judge(Func<ProblemFacts, ProblemFacts>? change = null) =>
         [.. ProblemDetectors.DetectAll((change ?? (static facts => facts))(Facts)).Where(static problem => problem.Kind != ProblemKind.DiskFull && problem.Kind != ProblemKind.DiskLow)];
 
     public static NodeId Id(int position) => new((ushort)(position + 1));
 
-    /// <summary>A resource of the table.</summary>
+    /// <summary>Creates the status of a systemd resource named web.</summary>
     public static ResourceStatus Resource(ResourceState state, int? owner = 1, string reason = "it is so", params (int Node, int Count, string Reason)[] failures) => new(
         new ResourceSpec("web", "systemd", "{}"), state, owner is { } node ? Id(node - 1) : null, null, reason, 1, false, false, null,
         [.. failures.Select(static failure => KeyValuePair.Create(Id(failure.Node - 1), new ResourceFailure(1, failure.Count, failure.Reason)))], [], null, false);

@@ -13,7 +13,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>What is shown of nodes while the configuration in force is replaced.</summary>
+/// <summary>Tests how nodes appear in status and logs while the active configuration is replaced.</summary>
 public sealed class ChangedNodesTests
 {
     private static readonly IncarnationId Boot = new(1, 2);
@@ -92,8 +92,8 @@ public sealed class ChangedNodesTests
         var other = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
         var fault = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(3), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
 
-        Assert.Contains("node 1 is in the ring and not in the configuration", without.Message, StringComparison.Ordinal);
-        Assert.Contains("node 2 has 2 links in the configuration, and this node was started with 1", other.Message, StringComparison.Ordinal);
+        Assert.Contains("node 1 is a member of the ring but is missing from the configuration", without.Message, StringComparison.Ordinal);
+        Assert.Contains("node 2 has 2 links in the configuration, but this node was started with 1", other.Message, StringComparison.Ordinal);
         Assert.Contains("node 3 is not configured", fault.Message, StringComparison.Ordinal);
         Assert.Same(before, current.Value);
     }
@@ -122,6 +122,6 @@ public sealed class ChangedNodesTests
     private static ClusterConfiguration Nodes(params int[] ids)
     {
         var list = string.Concat(ids.Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
-        return ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}"), null).Configuration!;   // no mistakes in it
+        return ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}"), null).Configuration!;   // not null: the file is valid
     }
 }

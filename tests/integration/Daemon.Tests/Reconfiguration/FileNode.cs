@@ -15,7 +15,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>A node that goes by its file as the daemon does: real sockets on loopback, a state directory that the next start finds, and no clients.</summary>
+/// <summary>A test node that follows its configuration file as the daemon does. It uses real loopback sockets and a state directory that survives a restart, and has no clients.</summary>
 internal sealed class FileNode : IAsyncDisposable
 {
     private static readonly ClusterKey[] Keys = [new(1, true, SHA256.HashData("k"u8))];
@@ -27,12 +27,12 @@ internal sealed class FileNode : IAsyncDisposable
     private readonly RingRecords _kept;
     private readonly Task[] _loops;
 
-    /// <summary>Starts the node of that name.</summary>
+    /// <summary>Starts the named node from the given configuration file.</summary>
     public FileNode(string file, string name)
     {
         var result = ConfigurationReader.ReadFile(file, name);
         var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
-        var self = configuration.Find(name)!;   // the reader has found it
+        var self = configuration.Find(name)!;   // not null: the reader checked that the node is listed
         _state = StateDirectory.Open($"{file}.state", acceptNewIdentity: false);
         Current = new CurrentConfiguration(configuration);
         Current.Value = ConfigurationFollower.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
@@ -56,26 +56,26 @@ internal sealed class FileNode : IAsyncDisposable
 
     public ConfigurationReload Reload { get; }
 
-    /// <summary>Who is in its view, in the order of their numbers.</summary>
+    /// <summary>The ids of the members of the node's current view, in ascending order.</summary>
     public IReadOnlyList<int> Members => [.. (_views.LastRegular?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
 
-    /// <summary>As SIGHUP does.</summary>
+    /// <summary>Requests a configuration reload, as SIGHUP does.</summary>
     public void ReadFile() => _feed.RequestReload();
 
-    /// <summary>As <c>mbr config diff</c> gets it here.</summary>
+    /// <summary>Returns the response that <c>mbr config diff</c> would get from this node.</summary>
     public async Task<V1.GetConfigurationResponse> ShownAsync()
     {
         var (configuration, resources) = await Host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
         return new ProtoConfiguration(Current, _views, Reload).ToProto(configuration, resources);
     }
 
-    /// <summary>What is in force for the cluster, as this node knows it.</summary>
+    /// <summary>Returns this node's view of the cluster's active configuration.</summary>
     public Task<ClusterConfigurationState> ConfigurationAsync() => Host.QueryAsync(static ring => ring.Node.Configuration, CancellationToken.None);
 
-    /// <summary>The resources, as this node knows them.</summary>
+    /// <summary>Returns this node's view of the resource state.</summary>
     public Task<FailoverState> ResourcesAsync() => Host.QueryAsync(static ring => ring.Node.Resources, CancellationToken.None);
 
-    /// <summary>Leaves as at SIGTERM.</summary>
+    /// <summary>Leaves the cluster gracefully, as on SIGTERM, and stops the node.</summary>
     public async ValueTask DisposeAsync()
     {
         Host.Leave();

@@ -4,7 +4,7 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>Other files while the nodes run: a reload, and a restart of one node after the other. At no time a node is lost that runs, and every node shows the same of the files.</summary>
+/// <summary>Tests configuration changes in a running cluster: a reload, followed by a rolling restart. No running node may be lost, and all nodes must report the same state of the configuration files.</summary>
 [Collection(AloneCollection.Name)]
 public sealed class MovingNodesTests : IAsyncLifetime
 {
@@ -14,7 +14,7 @@ public sealed class MovingNodesTests : IAsyncLifetime
     private readonly int _port = FreePorts.Next(IPAddress.Loopback).Port;
     private readonly FileNode?[] _nodes = new FileNode?[3];
 
-    /// <summary>Each letter is a network; a word has the links of all nodes, or of n1, n2 and n3.</summary>
+    /// <summary>Each letter is a network, and each word lists a node's links. One word applies to all nodes; three words apply to n1, n2 and n3.</summary>
     [Theory]
     [InlineData("A", "A A C", 1, 2, 3)]
     [InlineData("A", "C D A", 2, 3, 1)]
@@ -27,10 +27,10 @@ public sealed class MovingNodesTests : IAsyncLifetime
         await TogetherAsync();
 
         Write(after, 1, 2, 3);
-        foreach (var node in _nodes) node!.ReadFile();   // all run
-        var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(FileOf(1), null).Configuration!);   // written by this test
-        await UntilAsync(async node => (await node.ConfigurationAsync()).Active.Text == text, "the new file is in force");
-        await Task.Delay(TimingConfiguration.Fast.DetectionWorstCase);   // whoever is lost is out of the view by then
+        foreach (var node in _nodes) node!.ReadFile();   // not null: all nodes are running
+        var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(FileOf(1), null).Configuration!);   // not null: this test wrote a valid file
+        await UntilAsync(async node => (await node.ConfigurationAsync()).Active.Text == text, "the new configuration is active");
+        await Task.Delay(TimingConfiguration.Fast.DetectionWorstCase);   // long enough for a lost node to be removed from the view
         await TogetherAsync();
 
         foreach (var node in order)
@@ -62,20 +62,20 @@ public sealed class MovingNodesTests : IAsyncLifetime
         AddResource("1", 1, 2, 3);
         for (var node = 1; node <= 3; node++) Start(node);
         await TogetherAsync();
-        await UntilAsync(static async node => (await node.ResourcesAsync()).Section != 0, "the section is in force");   // a node alone has it settled, too
+        await UntilAsync(static async node => (await node.ResourcesAsync()).Section != 0, "the resources section is active");   // Settled would not do: it is also true for a node that is alone
 
         Write("A", 2);
         AddResource("2", 2);
-        _nodes[1]!.ReadFile();   // it runs
-        await UntilAsync(static async node => await node.ShownAsync() is { Settled: false } shown && shown.Files.Where(static file => file.State != V1.NodeFileState.InForce).Select(static file => file.Name).SequenceEqual(["n2"]) && shown.State.Contains("n2", StringComparison.Ordinal), "n2 has another section");
+        _nodes[1]!.ReadFile();   // not null: the node is running
+        await UntilAsync(static async node => await node.ShownAsync() is { Settled: false } shown && shown.Files.Where(static file => file.State != V1.NodeFileState.InForce).Select(static file => file.Name).SequenceEqual(["n2"]) && shown.State.Contains("n2", StringComparison.Ordinal), "n2 is reported with a different resources section");
 
         Write("A", 1, 3);
         AddResource("2", 1, 3);
-        Assert.Equal(["resources.web"], (await _nodes[0]!.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Select(static difference => difference.What));   // as above
+        Assert.Equal(["resources.web"], (await _nodes[0]!.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Select(static difference => difference.What));   // not null: the node is running
         _nodes[0]!.ReadFile();
         _nodes[2]!.ReadFile();
-        await UntilAsync(static async node => (await node.ShownAsync()).Settled, "all have the new file");
-        await UntilAsync(static async node => (await node.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Count == 0, "nothing differs from what runs");
+        await UntilAsync(static async node => (await node.ShownAsync()).Settled, "all nodes have the new file");
+        await UntilAsync(static async node => (await node.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Count == 0, "no file differs from the active configuration");
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -109,7 +109,7 @@ public sealed class MovingNodesTests : IAsyncLifetime
         foreach (var file in files) File.AppendAllText(FileOf(file), $"resources: [{{ name: web, type: process, command: [/usr/bin/sleep, \"{argument}\"] }}]\n");
     }
 
-    private Task TogetherAsync() => UntilAsync(static node => Task.FromResult(node.Members.SequenceEqual([1, 2, 3])), "all three are together");
+    private Task TogetherAsync() => UntilAsync(static node => Task.FromResult(node.Members.SequenceEqual([1, 2, 3])), "all three nodes are in one view");
 
     private async Task UntilAsync(Func<FileNode, Task<bool>> isSo, string what)
     {
@@ -118,7 +118,7 @@ public sealed class MovingNodesTests : IAsyncLifetime
         {
             while (!await isSo(node))
             {
-                Assert.True(TimeProvider.System.GetElapsedTime(start) < Limit, $"not within {Limit}: {what}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.Members ?? [])}]"))}");
+                Assert.True(TimeProvider.System.GetElapsedTime(start) < Limit, $"timed out after {Limit} waiting until {what}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.Members ?? [])}]"))}");
                 await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System);
             }
         }

@@ -5,19 +5,19 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>What a file with new nodes costs, said before it is in force.</summary>
+/// <summary>Tests the checks that predict a configuration change's effect on quorum before the change is applied.</summary>
 public sealed class ReserveTests
 {
     [Theory]
-    [InlineData(4, new[] { 1, 2, 3 }, "n4 does not run yet and will count: 3 of 4 votes are needed then, 3 are here, and the loss of one more node stops the cluster.")]
-    [InlineData(5, new[] { 1, 2, 3, 4 }, "n5 does not run yet and will count: 3 of 5 votes are needed then, 4 are here, and 1 of them may still be lost.")]
-    [InlineData(7, new[] { 1, 2, 3 }, "n4, n5, n6, n7 do not run yet and will count: 4 of 7 votes are needed then, 3 are here, and the change waits until enough of them run.")]
-    [InlineData(4, new[] { 1, 2, 3, 4 }, "")]   // n4 waits beside the cluster
-    [InlineData(3, new[] { 1, 2 }, "")]   // n3 is lost and counted before
+    [InlineData(4, new[] { 1, 2, 3 }, "n4 is not running yet but will have votes. Quorum will need 3 of 4 votes; 3 are present, so one more node failure would lose quorum.")]
+    [InlineData(5, new[] { 1, 2, 3, 4 }, "n5 is not running yet but will have votes. Quorum will need 3 of 5 votes; 4 are present, so the cluster can lose 1 more of them.")]
+    [InlineData(7, new[] { 1, 2, 3 }, "n4, n5, n6, n7 are not running yet but will have votes. Quorum will need 4 of 7 votes; 3 are present, so the change waits until enough nodes are running.")]
+    [InlineData(4, new[] { 1, 2, 3, 4 }, "")]   // n4 is already running and waits to be added
+    [InlineData(3, new[] { 1, 2 }, "")]   // n3 is down, but was already a voter
     public void A_node_that_does_not_run_uses_up_the_reserve(int nodes, int[] here, string caution)
     {
         var list = string.Concat(Enumerable.Range(1, nodes).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
-        var file = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}"), null).Configuration!;   // no mistakes in it
+        var file = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}"), null).Configuration!;   // not null: the file is valid
 
         var said = QuorumImpact.WarnOfAbsentVoters(file, Ids(1, 2, 3), Ids(here));
 
@@ -29,20 +29,20 @@ public sealed class ReserveTests
     [InlineData("10.0.0.8:5403", "ffsplit", new[] { 1 }, true)]
     [InlineData("10.0.0.8:5403", "ffsplit", new[] { 1, 2 }, false)]
     [InlineData("10.0.0.9:5403", "ffsplit", new[] { 1 }, false)]
-    [InlineData("10.0.0.9:5403", "lms", new[] { 1 }, true)]   // the witness would refuse it
+    [InlineData("10.0.0.9:5403", "lms", new[] { 1 }, true)]   // the witness would reject the changed algorithm
     public void A_witness_whose_votes_are_needed_is_not_exchanged(string address, string algorithm, int[] here, bool isRefused)
     {
         var why = QuorumImpact.CheckWitnessReplacement(Pair(address, algorithm), Pair("10.0.0.9:5403", "ffsplit"), Ids(here));
 
         Assert.Equal(isRefused, why is not null);
-        Assert.True(why is null || why.Contains("they have 1 of 2", StringComparison.Ordinal), why);
+        Assert.True(why is null || why.Contains("They have 1 of the 2 votes needed", StringComparison.Ordinal), why);
 
         static ClusterConfiguration Pair(string address, string algorithm) => ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($$"""
             cluster: lab
             key_file: k
             quorum: { witness: { address: "{{address}}", algorithm: {{algorithm}}, ca_file: a, certificate_file: b, key_file: c } }
             nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }, { name: n2, id: 2, links: ["10.0.0.2:5405"] }]
-            """), null).Configuration!;   // no mistakes in it
+            """), null).Configuration!;   // not null: the file is valid
     }
 
     private static NodeId[] Ids(params int[] ids) => [.. ids.Select(static id => new NodeId((ushort)id))];

@@ -4,7 +4,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>Programs that serve "report" on one node whose lease is a second; times are milliseconds.</summary>
+/// <summary>Tests clients that serve the consumer resource "report" on one node with a lease of one second. All times are in milliseconds.</summary>
 public sealed class ConsumerTableTests : IConsumerEffects
 {
     private const long Millisecond = 1_000_000;
@@ -42,7 +42,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.HandleEnded(_program, new ServeEnded { Hold = 7 }, Time);
 
         Assert.Equal(["start 7", "time 7 sent 42: 900, 1000", "time 7 sent 43: 800, 900", "stop 7"], Told(_program));
-        Assert.Equal(["offered report", "running 7", "stopped 7: stopped as asked"], _said);
+        Assert.Equal(["offered report", "running 7", "stopped 7: stopped on request"], _said);
         Assert.Empty(_recorded);
     }
 
@@ -53,7 +53,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
 
         Start(7);
 
-        Assert.Equal("failed 7: no program on this node serves report", _said[^1]);
+        Assert.Equal("failed 7: no client on this node serves report", _said[^1]);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Pass(Lease);
         Start(8);
 
-        Assert.Equal(["offered report", "failed 7: the disk is full", "failed 8 with the lease: was not started: this node's lease is over"], _said);
+        Assert.Equal(["offered report", "failed 7: the disk is full", "failed 8 on lease expiry: was not started: this node's lease has expired"], _said);
         Assert.Empty(Told(_program));
     }
 
@@ -99,7 +99,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Assert.DoesNotContain(_said, said => said.StartsWith("failed", StringComparison.Ordinal));
         Pass(1);
 
-        Assert.Equal("failed 7: its program is gone, or was silent for too long", _said[^1]);
+        Assert.Equal("failed 7: its client disconnected or timed out", _said[^1]);
         Assert.Null(_table.NextDeadline(Time));
         Start(8);
         Assert.Equal(["start 8"], Told(_spare));
@@ -117,7 +117,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.HandleEnded(_program, new ServeEnded { Hold = 7, OutOfTime = true }, Time);
 
         Assert.Equal("stop 7", Told(_program)[^1]);
-        Assert.Equal("failed 7 with the lease: its program ended it", _said[^1]);
+        Assert.Equal("failed 7 on lease expiry: its client stopped it", _said[^1]);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
 
         Assert.Equal(["time 7 sent 1: 900, 1000"], Told(back));
         Assert.Equal("running 7", _said[^1]);
-        Assert.Single(_said, "offered report");   // failures are forgotten when a program comes, not when a connection does
+        Assert.Single(_said, "offered report");   // an offer clears failures, so it is reported for a new client but not for a reconnect
     }
 
     [Fact]
@@ -152,11 +152,11 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Ask(back, 7, sent: 1);
         _table.Adopt();
         Ask(back, 7, sent: 2);
-        Assert.Equal(["time 7 sent 1: 400, 500", "time 7 sent 2: 900, 1000"], Told(back));   // more than its old time only when the node knows of it
+        Assert.Equal(["time 7 sent 1: 400, 500", "time 7 sent 2: 900, 1000"], Told(back));   // the granted time is extended only after the node has adopted the resource
 
         _table = new ConsumerTable(this, _recorded, before * Millisecond);
         Pass((Lease / 2) + Margin);
-        Assert.Equal("failed 7: its program is gone, or was silent for too long", _said[^1]);
+        Assert.Equal("failed 7: its client disconnected or timed out", _said[^1]);
         Assert.Empty(_recorded);
     }
 
@@ -169,7 +169,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         Pass(200);
         Renew();
         Ask(_program, 7);
-        Stop(7);   // the same order again begins no new time-out
+        Stop(7);   // repeating the stop command does not restart the timeout
         Pass(100);
         Renew();
         Ask(_program, 7);
@@ -177,7 +177,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
 
         Pass(900 + Margin);
 
-        Assert.Equal("stopped 7: stopped as asked; its program did not say so, and its time has run out", _said[^1]);
+        Assert.Equal("stopped 7: stopped on request; its client did not confirm the stop, and its granted time has expired", _said[^1]);
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.HandleEnded(_spare, new ServeEnded { Hold = 8, Withdraws = true }, Time);
         Start(9);
 
-        Assert.Equal(["offered report", "offered report", "failed 7: the database is away", "stopped 8: its program ended it"], _said);
+        Assert.Equal(["offered report", "offered report", "failed 7: the database is away", "stopped 8: its client stopped it"], _said);
         Assert.Equal(["start 7", "start 9"], Told(_program));
     }
 
@@ -217,7 +217,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Offer(_program, 7, Time);
         Ask(_program, 8);
 
-        Assert.Equal(["stopped 7: nothing of it runs here"], _said);
+        Assert.Equal(["stopped 7: not running on this node"], _said);
         Assert.Equal(["stop 7", "stop 8"], Told(_program));
     }
 
@@ -230,7 +230,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
     void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) => _said.Add(keeperEvent switch
     {
         KeeperEvent.Running running => $"running {running.Hold}",
-        KeeperEvent.Stopped stopped => $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " with the lease" : "")}: {stopped.Reason}",
+        KeeperEvent.Stopped stopped => $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " on lease expiry" : "")}: {stopped.Reason}",
         _ => $"{keeperEvent}",
     });
 

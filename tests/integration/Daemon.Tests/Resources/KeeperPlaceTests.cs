@@ -3,7 +3,7 @@ using Membership.Daemon.Resources;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>One keeper, one daemon.</summary>
+/// <summary>Tests that only one daemon at a time can use a keeper.</summary>
 public sealed class KeeperPlaceTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("membership-keeper-").FullName;
@@ -16,7 +16,7 @@ public sealed class KeeperPlaceTests : IDisposable
             var refused = Assert.Throws<StartException>(() => KeeperDirectoryLock.Acquire(_directory, static _ => null));
 
             Assert.Equal(ExitCode.BadState, refused.ExitCode);
-            Assert.Contains($"serves another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
+            Assert.Contains($"is already used by another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
             Assert.Contains("--keeper-dir DIR", refused.Message, StringComparison.Ordinal);
         }
 

@@ -6,7 +6,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>What the keeper says of the power of other machines, and what its silence is.</summary>
+/// <summary>Tests the daemon's fence commands to the keeper, and the results when the keeper does not respond.</summary>
 public class KeeperPowerTests
 {
     private static readonly NodeConfiguration Machine = new("n2", new NodeId(2), [], 1)
@@ -53,7 +53,7 @@ public class KeeperPowerTests
     public async Task A_keeper_that_is_not_there_lost_or_older_leaves_it_unknown_with_that_reason()
     {
         var power = new KeeperFencingClient(_time);
-        Assert.Equal("the keeper of this machine is not there", (await power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason);
+        Assert.Equal("the local keeper is not connected", (await power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason);
 
         power.OnConnected(null);
         Assert.Contains("Restart membership-keeper", (await power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None)).Reason, StringComparison.Ordinal);
@@ -62,7 +62,7 @@ public class KeeperPowerTests
         var lost = power.ExecuteAsync(Machine, PowerAction.Status, CancellationToken.None);
         await _sent.Reader.ReadAsync();
         power.OnDisconnected();
-        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the keeper of this machine was lost before it answered", null), await lost);
+        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the connection to the local keeper was lost before it responded", null), await lost);
         Assert.Null(power.GetLastResult("n2"));
     }
 
@@ -77,7 +77,7 @@ public class KeeperPowerTests
             await Task.Yield();
         }
 
-        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the keeper of this machine did not answer in time", null), await asking);
+        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the request to the local keeper timed out", null), await asking);
     }
 
     private KeeperFencingClient Connected()

@@ -5,7 +5,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>What operators vouched for, across a restart of the daemon.</summary>
+/// <summary>Tests how operators' confirmations that a node is down survive a daemon restart.</summary>
 public sealed class KeptWordsTests : IDisposable
 {
     private static readonly Absence First = new(new NodeId(1), 7);
@@ -23,7 +23,7 @@ public sealed class KeptWordsTests : IDisposable
 
         using (var next = new ConfirmedDownStore(Page, ConfirmedDownStore.GetBootIdentity())) Assert.Equal([First, Third], next.Recovered);
         using var later = new ConfirmedDownStore(Page, ConfirmedDownStore.GetBootIdentity());
-        Assert.Empty(later.Recovered);   // the one between them did not say them again
+        Assert.Empty(later.Recovered);   // the second daemon did not save the confirmations again
     }
 
     [Fact]

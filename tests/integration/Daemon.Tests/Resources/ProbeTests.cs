@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>What the answers of the keeper about probes count, and what its silence does.</summary>
+/// <summary>Tests how probe (health check) results from the keeper are evaluated, including missing results.</summary>
 public class ProbeTests
 {
     private static readonly string[] Command = ["/usr/bin/true"];

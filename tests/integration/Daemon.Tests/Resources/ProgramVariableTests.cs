@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>What a program that the cluster starts is told of itself.</summary>
+/// <summary>Tests the environment variables that the cluster passes to the programs it starts.</summary>
 public sealed class ProgramVariableTests
 {
     [Theory]
@@ -15,9 +15,9 @@ public sealed class ProgramVariableTests
     {
         var start = Assert.IsType<KeeperCommand.Start>(ResourceEnvironment.AddTo(new KeeperCommand.Start("web", 7, "process", settings, 100), "n2"));
 
-        var told = JsonNode.Parse(start.Settings)!.AsObject();   // an object, as it was before
-        Assert.Equal(environment, told["environment"]!.ToJsonString());   // every case expects one
-        Assert.Equal("""["/bin/web"]""", told["command"]!.ToJsonString());   // every case has one
+        var told = JsonNode.Parse(start.Settings)!.AsObject();   // not null: the settings are still a JSON object
+        Assert.Equal(environment, told["environment"]!.ToJsonString());   // not null: every case expects an environment
+        Assert.Equal("""["/bin/web"]""", told["command"]!.ToJsonString());   // not null: every case has a command
         Assert.Equal(("web", 7UL, "process", 100L), (start.Name, start.Hold, start.Type, start.StopTimeoutMs));
     }
 

@@ -7,7 +7,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>Resources as the API shows them.</summary>
+/// <summary>Tests how the resource state is mapped to API messages.</summary>
 public sealed class ProtoResourcesTests
 {
     private static readonly FailoverState Known = FailoverState.Unknown with { IsPrimary = true, Differing = [new NodeId(1)], WithoutKeeper = [new NodeId(1), new NodeId(2)] };
@@ -57,7 +57,7 @@ public sealed class ProtoResourcesTests
     private static ResourceStateMapper Proto()
     {
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
-        var configuration = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // no mistakes in it
+        var configuration = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
         var current = new CurrentConfiguration(configuration);
         return new ResourceStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), new QuorumHistory(new ViewHistory()));
     }

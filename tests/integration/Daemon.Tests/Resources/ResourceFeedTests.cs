@@ -5,7 +5,7 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>The lease that a keeper reads.</summary>
+/// <summary>Tests the commands and the lease that the daemon passes to the keeper.</summary>
 public sealed class ResourceFeedTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>How long a daemon that ends waits for what runs on its machine.</summary>
+/// <summary>Tests how long a daemon that is shutting down waits for its local resources to stop.</summary>
 public sealed class StopTimesTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.State;
 
-/// <summary>What quorum agreed to survives a restart and the loss of either file, and is never guessed.</summary>
+/// <summary>Tests that the persisted quorum record survives a restart and the loss of either copy, and is never guessed.</summary>
 public sealed class QuorumStateTests
 {
     private static readonly VotingConfiguration Terms = new(4, [new Voter(new NodeId(2), 3)], [new NodeId(5)], 6, [new NodeId(1)]);
@@ -46,7 +46,7 @@ public sealed class QuorumStateTests
         var refused = Assert.Throws<StateException>(() => StateDirectory.Open(temporary.Path, acceptNewIdentity: false));
 
         Assert.Equal(ExitCode.BadState, refused.ExitCode);
-        Assert.Contains("install the newer version again", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("reinstall the newer release", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class QuorumStateTests
     public void Losing_either_file_loses_nothing_and_is_told(string name, bool isDeleted)
     {
         using var temporary = new TemporaryState();
-        Persist(temporary, 2); // a single file of the first write is what a crash leaves
+        Persist(temporary, 2); // two writes are needed: a crash during the first write can also leave a single file
         Persist(temporary, 3);
         if (isDeleted) File.Delete(temporary.File(name));
         else Flip(temporary.File(name), 20);

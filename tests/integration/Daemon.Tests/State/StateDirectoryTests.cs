@@ -5,7 +5,7 @@ using Membership.Daemon.State;
 
 namespace Membership.Daemon.Tests.State;
 
-/// <summary>Ring sequences never go back, whatever happens to the files.</summary>
+/// <summary>Tests that ring sequence numbers are never reused, however the state files are damaged.</summary>
 public sealed class StateDirectoryTests
 {
     private const ulong Safety = StateDirectory.SafetySequences;
@@ -210,7 +210,7 @@ public sealed class StateDirectoryTests
 
         for (var torn = 0; torn <= next.One.Length; torn++)
         {
-            // Crash in the first of the two writes (not confirmed yet), then in the second: at first only the old number, then the new one must stand.
+            // Simulate a crash during the first write, then during the second. After the first (not yet confirmed), at least the old number must survive. After the second, the new number must.
             Assert.InRange(After([.. next.One[..torn]], old.Zero), 5000UL, 9_000_000UL);
             Assert.InRange(After(next.One, [.. next.Zero[..torn]]), 9_000_000UL, 9_000_000UL + Safety);
         }
@@ -278,7 +278,7 @@ public sealed class StateDirectoryTests
                 Assert.Contains(name, state.Warning, StringComparison.Ordinal);
             }
 
-            Assert.Equal(5000 + Safety, temporary.SequenceAfterStart()); // healed: both files are whole again
+            Assert.Equal(5000 + Safety, temporary.SequenceAfterStart()); // the previous start repaired both files
         }
     }
 
@@ -298,7 +298,7 @@ public sealed class StateDirectoryTests
         }
         catch (IOException)
         {
-            // Full: that is what was wanted.
+            // Expected: the file system is now full.
         }
     }
 

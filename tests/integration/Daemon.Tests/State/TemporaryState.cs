@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Tests.State;
 
-/// <summary>A state directory below a fresh temporary one; in memory where that is possible, because thousands of damaged files would each wait for the disk.</summary>
+/// <summary>A state directory inside a new temporary directory. It is placed in /dev/shm if possible, because tests write thousands of damaged files and each write would wait for the disk.</summary>
 internal sealed class TemporaryState : IDisposable
 {
     private const string Memory = "/dev/shm";
@@ -18,7 +18,7 @@ internal sealed class TemporaryState : IDisposable
 
     public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) => StateDirectory.Open(Path, acceptNewIdentity, new Calendar(year));
 
-    /// <summary>Opens, reserves up to a number, closes.</summary>
+    /// <summary>Opens the state directory, reserves ring sequence numbers up to the given one, and closes it.</summary>
     public void Reserve(ulong upTo)
     {
         using var state = Open();
@@ -29,7 +29,7 @@ internal sealed class TemporaryState : IDisposable
         Assert.Equal(upTo, sink.Reserved);
     }
 
-    /// <summary>Where a start would go on.</summary>
+    /// <summary>Returns the ring sequence number from which a daemon would continue if it started now.</summary>
     public ulong SequenceAfterStart()
     {
         using var state = Open();
@@ -44,7 +44,7 @@ internal sealed class TemporaryState : IDisposable
     }
 }
 
-/// <summary>Remembers what the persistence thread said; read it after the directory was disposed.</summary>
+/// <summary>Records the results that the persistence thread reports. Read them after disposing the state directory.</summary>
 internal sealed class Sink : IReservationSink
 {
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -53,7 +53,7 @@ internal sealed class Sink : IReservationSink
 
     public string? Failure => _failed.Task.IsCompleted ? _failed.Task.Result : null;
 
-    /// <summary>Ends when a write has failed.</summary>
+    /// <summary>Completes with the error message when a write fails.</summary>
     public Task<string> Failed => _failed.Task;
 
     void IReservationSink.Reserved(ulong upTo) => Reserved = upTo;

@@ -5,7 +5,7 @@ using Membership.Daemon.Telemetry;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>The host names under which the page is served.</summary>
+/// <summary>Tests which Host header values the web page accepts.</summary>
 public sealed class PageHostsTests
 {
     [Theory]

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>The page for people over a real socket: who may read it, and that an old picture never looks alive. How it looks: tests/Picture.</summary>
+/// <summary>Tests the web page over a real socket: who may read it, and that a stale snapshot never appears live. Rendering is tested in tests/Picture.</summary>
 public sealed class PicturePageTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _stops = new();
@@ -82,14 +82,14 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
         using var live = await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
         Assert.Equal("shop", (await NextAsync(live, "picture")).GetProperty("cluster").GetString());
         await NextAsync(live, "beat");
-        await NextAsync(live, "beat");   // and no second picture
+        await NextAsync(live, "beat");   // no second snapshot is sent in between
 
         _status = new GetStatusResponse(_status) { Cluster = "other" };
         Assert.Equal("other", (await NextAsync(live, "picture")).GetProperty("cluster").GetString());
 
         _status = new GetStatusResponse(_status) { RingState = "stalled" };
         var silent = ReadAsync(live);
-        while (await Task.WhenAny(silent, Task.Delay(TimeSpan.FromSeconds(1.5))) == silent) silent = ReadAsync(live);   // what was on its way
+        while (await Task.WhenAny(silent, Task.Delay(TimeSpan.FromSeconds(1.5))) == silent) silent = ReadAsync(live);   // drains events that were already in flight
         _status = new GetStatusResponse(_status) { RingState = "operational" };
         Assert.Equal("beat", (await silent).Kind);
     }
@@ -153,6 +153,6 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
     private static async Task<(string Kind, JsonElement Data)> ReadAsync(StreamReader live)
     {
         var lines = new[] { await live.ReadLineAsync(), await live.ReadLineAsync(), await live.ReadLineAsync() };
-        return (lines[0]!["event: ".Length..], JsonDocument.Parse(lines[1]!["data: ".Length..]).RootElement);   // the stream goes on
+        return (lines[0]!["event: ".Length..], JsonDocument.Parse(lines[1]!["data: ".Length..]).RootElement);   // not null: the stream stays open
     }
 }

@@ -7,7 +7,7 @@ using Problem = Membership.V1.Problem;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>Without <c>page_shows: reasons</c>, no unauthenticated path quotes a program, a device or the configuration.</summary>
+/// <summary>Tests that without <c>page_shows: reasons</c>, no unauthenticated endpoint reveals text from a program, a fence device or the configuration.</summary>
 public sealed class RedactionTests
 {
     private const string Secret = "postgres://app:hunter2@db";

@@ -7,7 +7,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.WhatIf;
 
-/// <summary>What there is to know of a file before it comes into force.</summary>
+/// <summary>Tests what <c>mbr whatif</c> reports about a proposed configuration file before it is applied.</summary>
 public sealed class ChangedFileTests
 {
     private static readonly NodeId[] Here = [new(1), new(2), new(3)];
@@ -19,8 +19,8 @@ public sealed class ChangedFileTests
 
         Assert.Equal(3, notes.Count);
         Assert.Contains("nodes.n4.votes: none -> 1", notes[0], StringComparison.Ordinal);
-        Assert.StartsWith("Only a restart brings into force: datagram_max", notes[1], StringComparison.Ordinal);
-        Assert.Contains("n4 does not run yet and will count", notes[2], StringComparison.Ordinal);
+        Assert.StartsWith("Changes that need a restart: datagram_max", notes[1], StringComparison.Ordinal);
+        Assert.Contains("n4 is not running yet but will have votes", notes[2], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class ChangedFileTests
         Assert.Contains("new.yaml:3", refused.Status.Detail, StringComparison.Ordinal);
     }
 
-    private static ClusterConfiguration InForce => ConfigurationReader.Read("/m.yaml", Encoding.UTF8.GetBytes(File(3)), "n2").Configuration!;   // without a mistake
+    private static ClusterConfiguration InForce => ConfigurationReader.Read("/m.yaml", Encoding.UTF8.GetBytes(File(3)), "n2").Configuration!;   // not null: the file is valid
 
     private static Proto.SupposedFile Of(string text) => new() { Name = "new.yaml", Yaml = Google.Protobuf.ByteString.CopyFromUtf8(text) };
 

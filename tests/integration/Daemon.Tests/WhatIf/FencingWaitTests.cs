@@ -6,7 +6,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.WhatIf;
 
-/// <summary>The downtime that <c>mbr whatif</c> predicts includes every known wait for fencing.</summary>
+/// <summary>Tests that the downtime predicted by <c>mbr whatif</c> includes every known wait for fencing.</summary>
 public sealed class FencingWaitTests
 {
     private static readonly ClusterConfiguration Plain = new Scene(2).Facts.Configuration;
@@ -45,7 +45,7 @@ public sealed class FencingWaitTests
         var wait = FencingWait.Estimate(ByDevice, Pair, hasPower: true);
 
         Assert.Equal((Expiry, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
-        Assert.Contains("switched off by n2", wait.Note, StringComparison.Ordinal);
+        Assert.Contains("must be fenced first: n2 powers it off", wait.Note, StringComparison.Ordinal);
     }
 
     [Fact]

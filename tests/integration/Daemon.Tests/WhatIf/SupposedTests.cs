@@ -5,13 +5,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.WhatIf;
 
-/// <summary>What is supposed of cables depends on those that are left.</summary>
+/// <summary>Tests how a what-if scenario is parsed. The effect of a simulated link failure depends on the node's remaining links.</summary>
 public sealed class SupposedTests
 {
     [Theory]
-    [InlineData("B", false, "n2 stays in the cluster: it is heard on link B, which is the last one then.")]
-    [InlineData("B C", false, "n2 stays in the cluster: it is heard on link B and C.")]
-    [InlineData("", true, "No link of n2 is left: it is cut off then.")]
+    [InlineData("B", false, "n2 stays in the cluster: it is still reachable on link B, with no redundancy left.")]
+    [InlineData("B C", false, "n2 stays in the cluster: it is still reachable on link B and C.")]
+    [InlineData("", true, "n2 has no link left and is isolated.")]
     public void A_node_is_lost_with_its_last_cable(string left, bool isLost, string note)
     {
         var supposed = Read(left, new Proto.Supposition { Cable = new Proto.SupposedCable { Node = 2, Link = "A" } });
@@ -28,7 +28,7 @@ public sealed class SupposedTests
         var supposed = Read("A B", Cut("A"), Cut("B"));
 
         Assert.Equal([new NodeId(2)], supposed.Lost);
-        Assert.Equal(["No link of n2 is left: it is cut off then."], supposed.Notes);
+        Assert.Equal(["n2 has no link left and is isolated."], supposed.Notes);
     }
 
     [Fact]
